@@ -11,7 +11,8 @@ namespace FloodActors.Cluster;
 /// Before dialling a member, the actor sends it <c>Identify</c> to check that it runs the flood. When the neighbours
 /// change, new links are established before old links are closed. When a member is removed, the link is closed by
 /// either end, whichever dialled. A member that has exited gracefully first gets <c>leave-timeout</c> to hand over its
-/// messages and close the link itself. A new process at a leaving member's address gets the time to join.
+/// messages and close the link itself. If the link leads to a new process at that member's address, it stays open for
+/// <see cref="RejoinTimeoutMs"/> longer, so that the new process can join the cluster.
 /// </para>
 /// </summary>
 internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
@@ -28,9 +29,10 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private const int DisconnectChecks = 5;
 
     /// <summary>
-    /// How much longer a link stays open if it leads to a new process at a departed member's address. The flood redials
-    /// that address, so the process links before it has joined the cluster. Akka refuses its first attempt to join and
-    /// downs the old member. By default, the second attempt follows after 10 s.
+    /// How long a link stays open beyond a departed member's grace period, if it leads to a new process at that
+    /// member's address. The flood redials the address, so the new process is linked before it has joined the cluster.
+    /// Joining takes time, because Akka refuses the process's first attempt and downs the old member. By default, the
+    /// second attempt follows after 10 s.
     /// </summary>
     private const long RejoinTimeoutMs = 30_000;
 
@@ -153,8 +155,8 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         {
             if (changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting })
                 _exitDeadlinesMs[address] = Now + (long)_flood.Settings.LeaveTimeout.TotalMilliseconds;
-            // A downed member gets no grace period. The next list of peers must still show which process has the link,
-            // because that may be a new process at the same address.
+            // A member that is downed while it leaves gets no grace period, so its deadline is now. The link is not
+            // closed here, because CheckDepartures must first see whether it leads to a new process at that address.
             else if (_leavingProcesses.ContainsKey(address)) _exitDeadlinesMs.TryAdd(address, Now);
             else OnMemberRemoved(address);
         }
@@ -218,8 +220,9 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Stops waiting for each departed member, or for the new process at its address, once the link has closed or the
-    /// grace period has passed.
+    /// Treats a departed member as removed once its link has closed or its deadline has passed. The deadline is
+    /// extended by <see cref="RejoinTimeoutMs"/> if the link leads to a new process at the member's address. To
+    /// recognise such a process, the method records which process is linked while a member is leaving.
     /// </summary>
     private void CheckDepartures(IReadOnlyList<PeerInfo> peers)
     {

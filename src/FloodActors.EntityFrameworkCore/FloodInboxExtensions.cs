@@ -9,9 +9,9 @@ namespace FloodActors.EntityFrameworkCore;
 public static class FloodInboxExtensions
 {
     /// <summary>
-    /// Superseded by <see cref="IFloodInbox"/>. Runs the whole of each covered handler in one transaction of its
-    /// scope's context, saves the context, and records the message. That suits only short handlers that use nothing but
-    /// this context.
+    /// Superseded by <see cref="IFloodInbox"/>. Runs each handler that <see cref="FloodInboxOptions.AppliesTo"/>
+    /// selects in one transaction of its scope's context, saves the context, and records the message as handled. That
+    /// suits only short handlers that use nothing but this context.
     /// </summary>
     /// <param name="services">The services. They must include the scoped context, and a flood with a store.</param>
     /// <param name="options">The options; null for the defaults.</param>

@@ -33,7 +33,7 @@ public static class FloodInboxHosting
                     "The inbox already has options. Pass them to only one call of AddFloodInbox.");
             services.AddKeyedSingleton(flood, options);
         }
-        // Each module of an application may register the inbox that it needs.
+        // A repeated call is allowed, so that each module of an application can register the inbox.
         if (services.Has<StepInbox>(flood)) return services;
         services.TryAddScoped<ScopedInbox>();
         services.TryAddScoped<IFloodInbox>(scope => scope.GetRequiredService<ScopedInbox>());
@@ -50,8 +50,8 @@ public static class FloodInboxHosting
         Func<IServiceProvider, TInbox> create)
         where TInbox : class, IHandlerInbox
     {
-        // Subscribe before any context exists. EF Core caches for a second that an event has no observer, and the
-        // inbox's guards would miss the events of that second.
+        // Subscribe to EF Core's diagnostic events before any context exists. EF Core caches for a second that an event
+        // has no observer, so the inbox's checks of a handler's commands would miss that second's events.
         InboxEventObserver.EnsureSubscribed();
         services.TryAddKeyedSingleton<InboxMetrics>(flood);
         services.AddKeyedSingleton(flood, (root, _) => create(root)).AddSingleton<IHandlerInbox>(Resolve);

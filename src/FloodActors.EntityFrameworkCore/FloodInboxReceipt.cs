@@ -31,13 +31,14 @@ public class FloodInboxReceipt
     public int Nonce { get; set; }
 
     /// <summary>
-    /// True if the handler's own SQL has committed the transaction, and so the receipt, before the work had ended.
+    /// True if the receipt was not marked as finished. A committed receipt is unfinished only on MySQL and MariaDB,
+    /// when the handler's own SQL has committed the transaction before the handler's work had ended.
     /// </summary>
     internal bool IsUnfinished => Nonce < 0;
 
     /// <summary>
-    /// The hashed text of a step starts with a letter that no message id has. It therefore never equals the hashed text
-    /// of a receipt without a step.
+    /// Computes a receipt's <see cref="Id"/> by hashing a text made of the arguments. With a step, the text starts with
+    /// <c>s</c>; without one, it starts with the hexadecimal message id. The two kinds of text are thus never equal.
     /// </summary>
     internal static Guid KeyOf(string consumer, MessageId id, string? topic, string? key, string? step = null)
     {

@@ -13,8 +13,9 @@ namespace FloodActors.EntityFrameworkCore;
 public static class FloodOutboxExtensions
 {
     /// <summary>
-    /// Registers the scoped <see cref="IFloodOutbox"/> and <see cref="IFloodJobOutbox"/>, and a relay that runs on one
-    /// instance at a time. The context's <c>OnModelCreating</c> must call <see cref="AddFloodOutbox(ModelBuilder)"/>.
+    /// Registers the scoped <see cref="IFloodOutbox"/> and <see cref="IFloodJobOutbox"/>, and a relay, which publishes
+    /// the committed rows and runs on one instance at a time. The context's <c>OnModelCreating</c> must call
+    /// <see cref="AddFloodOutbox(ModelBuilder)"/>.
     /// </summary>
     /// <param name="services">The services. They must include the context, and a flood with a store.</param>
     /// <param name="flood">The name of the flood.</param>
@@ -91,7 +92,7 @@ public static class FloodOutboxExtensions
         var state = modelBuilder.Entity<FloodOutboxState>().ToTable("FloodOutboxState");
         state.HasKey(row => row.Name);
         state.Property(row => row.Name).HasMaxLength(FloodOutboxState.MaxNameLength);
-        // A convention of the application may limit the length of all strings.
+        // Remove any length limit that an application's convention sets for all strings, because the JSON can be long.
         state.Property(row => row.Value).Metadata.SetMaxLength(null);
         return modelBuilder;
     }

@@ -17,7 +17,10 @@ public class FloodOutboxMessage
     /// </summary>
     internal const long UntilFinished = -1;
 
-    /// <summary>The value of <see cref="KeptBy"/> in the <see cref="MarkerRow"/>.</summary>
+    /// <summary>
+    /// The value of <see cref="KeptBy"/> in the <see cref="MarkerRow"/>, a permanent row that shows since when the
+    /// outbox has deleted only rows whose work was finished.
+    /// </summary>
     internal const long Marker = -2;
 
     /// <summary>The key, which the database generates. Rows are published in its order.</summary>
@@ -41,8 +44,9 @@ public class FloodOutboxMessage
     /// <summary>
     /// 0 for a new row. Otherwise, the random id of the relay run that has kept the row, because the message was
     /// rejected, is not yet replicated, or belongs to another flood. Set it to 0 to retry a rejected row. With
-    /// <see cref="FloodOutboxOptions.KeepUntilFinished"/>, -1 means that the row's work is not finished, and one row
-    /// with -2 records since when rows are kept.
+    /// <see cref="FloodOutboxOptions.KeepUntilFinished"/>, -1 means that the message is published or scheduled, but not
+    /// yet finished by every consumer group. One marker row then has -2, and records since when rows are kept that
+    /// long.
     /// </summary>
     public long KeptBy { get; set; }
 

@@ -5,9 +5,9 @@ public sealed record FloodOutboxOptions
 {
     /// <summary>
     /// Keeps each row until every consumer group of its topic has finished its message, so that the work survives the
-    /// loss of all stores. Only the flood that holds a lease in the database then handles that work, and the store's
-    /// path may be omitted. The model needs <see cref="FloodOutboxExtensions.AddFloodOutboxState"/>. The default is
-    /// false.
+    /// loss of all nodes' stores. The store's path may then be omitted. If several unconnected floods use the database,
+    /// a lease in that database lets only one of them handle the outbox's messages. The model needs
+    /// <see cref="FloodOutboxExtensions.AddFloodOutboxState"/>. The default is false.
     /// </summary>
     public bool KeepUntilFinished { get; init; }
 }

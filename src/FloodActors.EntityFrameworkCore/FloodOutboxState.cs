@@ -1,8 +1,9 @@
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// A row of the table in which an outbox with <see cref="FloodOutboxOptions.KeepUntilFinished"/> keeps its lease, the
-/// names of consumer groups, and the progress of recurring jobs. Use this entity type to rename the table.
+/// A row of the state table of an outbox with <see cref="FloodOutboxOptions.KeepUntilFinished"/>. The table holds the
+/// names of consumer groups, the progress of recurring jobs, and the lease that lets only one flood handle the outbox's
+/// work. Use this entity type to rename the table.
 /// </summary>
 public class FloodOutboxState
 {
@@ -11,7 +12,10 @@ public class FloodOutboxState
     /// <summary>The key, which says what the row holds.</summary>
     public string Name { get; set; } = "";
 
-    /// <summary>A random number, which every write replaces.</summary>
+    /// <summary>
+    /// A random number, which every write replaces. An update succeeds only if the row still has the version that the
+    /// writer has read.
+    /// </summary>
     public long Version { get; set; }
 
     /// <summary>The content, as JSON.</summary>

@@ -18,13 +18,15 @@ namespace FloodActors.EntityFrameworkCore;
 public interface IFloodInbox
 {
     /// <summary>
-    /// Runs the work and records a receipt for the current message in one transaction, unless the context's database
-    /// already has that receipt.
+    /// Runs the work and inserts a receipt in one transaction. The receipt is a row which records that the work for the
+    /// current message is done. If the context's database already has that receipt, the work is skipped.
     /// </summary>
     /// <remarks>
     /// The work must save its changes. If it throws, or if the handler is cancelled before the commit, the transaction
     /// is rolled back, and entities that may hold its changes are detached. A handler may catch the work's exception.
-    /// The message is retried anyway if the inbox has refused a call, or if the handler returns after its cancellation.
+    /// However, the message is retried if the inbox has refused a call as invalid or has postponed it, even if the
+    /// handler catches that exception. The message is also retried if the handler returns after its token was
+    /// cancelled, unless the job itself was cancelled.
     /// </remarks>
     /// <param name="context">Any context whose model has the inbox's table. It must have no transaction.</param>
     /// <param name="work">The work, which must write only through the context.</param>

@@ -7,8 +7,9 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.AspNetCore;
 
 /// <summary>
-/// Keeps a dashboard's route from matching a request that a specific route of the application also matches. A higher
-/// <c>Order</c> cannot do that, because it would also rank the route below a proxy's catch-all.
+/// Keeps a dashboard's route from matching a request that a specific route of the application (see
+/// <see cref="IsSpecific"/>) also matches. Giving the dashboard's route a higher <c>Order</c> would not do, because
+/// that route would then also lose to a catch-all route, such as a reverse proxy's.
 /// </summary>
 /// <param name="prefix">The segments before the route's own name, such as <c>/flood/api</c>.</param>
 internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] prefix) : IRouteConstraint
@@ -44,14 +45,18 @@ internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] pre
         || methods.Contains(request.Method)
         || (metadata.AcceptCorsPreflight && methods.Contains(request.Headers.AccessControlRequestMethod.ToString()));
 
-    /// <summary>A host of <c>RequireHost</c> has the form <c>name</c> or <c>name:port</c>, with wildcards.</summary>
+    /// <summary>
+    /// Whether the request's host satisfies the endpoint's <c>RequireHost</c>, if it has one. Each required host has
+    /// the form <c>name</c> or <c>name:port</c>, and may contain wildcards.
+    /// </summary>
     private static bool AcceptsHost(Endpoint other, HttpRequest request) =>
         other.Metadata.GetMetadata<IHostMetadata>() is not { Hosts: { Count: > 0 } hosts }
         || hosts.Select(host => new HostString(host)).Any(host => HostString.MatchesAny(request.Host.Host, [host.Host])
             && (host.Port is null || host.Port == (request.Host.Port ?? (request.IsHttps ? 443 : 80))));
 
     /// <summary>
-    /// A controller's route matches only that controller's name, although the pattern has a parameter in that segment.
+    /// Returns the only value that a route parameter accepts, or null if it has no such value. For example, the
+    /// endpoint of a controller has the parameter <c>{controller}</c>, but matches only that controller's name.
     /// </summary>
     private static string? RequiredValueOf(RoutePattern pattern, string parameter) =>
         pattern.RequiredValues.GetValueOrDefault(parameter) as string;
@@ -74,14 +79,16 @@ internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] pre
         && (HasOwnName(other.RoutePattern) || IsBelowPrefix(other));
 
     /// <summary>
-    /// Whether a pattern has a literal segment after the prefix, such as <c>jobs</c>, instead of a parameter.
+    /// Whether the pattern's first segment after the dashboard's prefix is a fixed name, such as <c>jobs</c>. That is a
+    /// literal, or a parameter that accepts only one value.
     /// </summary>
     private bool HasOwnName(RoutePattern other) =>
         other.PathSegments.ElementAtOrDefault(prefix.Length) is { } segment && (IsLiteral(segment)
             || (segment.Parts is [RoutePatternParameterPart part] && RequiredValueOf(other, part.Name) is not null));
 
     /// <summary>
-    /// Whether a route has the prefix as literal segments, and is neither a catch-all nor a fallback route.
+    /// Whether a route has a literal segment wherever the dashboard's prefix has one, and is neither a catch-all nor a
+    /// fallback route. Any route with a positive <c>Order</c> counts as a fallback.
     /// </summary>
     private bool IsBelowPrefix(RouteEndpoint other) => other is { Order: <= 0, RoutePattern: var pattern }
         && !pattern.Parameters.Any(parameter => parameter.IsCatchAll)

@@ -4,13 +4,15 @@ using Microsoft.AspNetCore.Routing;
 namespace FloodActors.AspNetCore;
 
 /// <summary>
-/// Lets an application's route win over a route that a later release has added to the dashboard, so that an upgrade
-/// breaks no application. A route yields unless it is listed here, so both lists must never grow.
+/// Lets an application's route win over a dashboard route that matches the same request, so that an upgrade which adds
+/// dashboard routes breaks no application. The two lists below exempt routes that were released without this rule.
+/// Never add to those lists, because every new route must yield.
 /// </summary>
 internal static class RoutePrecedence
 {
     /// <summary>
-    /// These routes never yield to the application's, because earlier releases have let them win.
+    /// These dashboard routes never yield to an application's route, because applications may rely on that released
+    /// behaviour.
     /// </summary>
     private static readonly string[] NeverYield =
     [
@@ -20,8 +22,8 @@ internal static class RoutePrecedence
     ];
 
     /// <summary>
-    /// Earlier releases had these routes win over the application's if the dashboard has a prefix. They therefore yield
-    /// only in a dashboard at the root.
+    /// These dashboard routes yield to an application's route only if the dashboard is mapped at the root. Under a
+    /// prefix they keep their normal precedence, because applications may rely on that released behaviour.
     /// </summary>
     private static readonly string[] YieldOnlyAtRoot =
     [

@@ -5,8 +5,9 @@ namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The dialect of MySQL and MariaDB, with MySqlConnector.</summary>
 /// <remarks>
-/// These servers commit implicitly before many statements. A receipt is therefore inserted as unfinished, with a
-/// negative nonce, and is marked as finished just before the commit.
+/// These servers commit implicitly before many statements, such as <c>TRUNCATE</c>, so a handler's SQL can commit its
+/// <see cref="FloodInboxReceipt"/> before the work is done. To make that detectable, a receipt is inserted as
+/// unfinished, with a negative nonce, and is marked as finished just before the inbox's own commit.
 /// </remarks>
 internal class MySqlDialect : SqlDialect
 {
@@ -19,7 +20,8 @@ internal class MySqlDialect : SqlDialect
     private volatile string _levelQuery = LevelQuery; // the query that the last server has accepted
 
     /// <summary>
-    /// Both drivers keep a pooled connection's level with <c>ConnectionReset=false</c>, which is Oracle's default.
+    /// With <c>ConnectionReset=false</c>, both MySqlConnector and Oracle's driver keep a pooled connection's isolation
+    /// level. That setting is the default of Oracle's driver.
     /// </summary>
     public override bool KeepsIsolationLevel => true;
 
@@ -27,9 +29,10 @@ internal class MySqlDialect : SqlDialect
         "DELETE {1} FROM {0} AS {1} FORCE INDEX (PRIMARY)", "UPDATE {0} AS {1} FORCE INDEX (PRIMARY) {2}");
 
     /// <summary>
-    /// Sets the level only if the connection has <c>READ UNCOMMITTED</c>, because <c>SET TRANSACTION</c> has two risks.
-    /// If the query cache answers the next query, the level stays pending for the application's next statement. With
-    /// <c>completion_type = CHAIN</c>, the statement fails after a rollback.
+    /// Sets the isolation level only if the connection has <c>READ UNCOMMITTED</c>, because <c>SET TRANSACTION</c> has
+    /// two risks. If the query cache answers the next query, the new level stays pending and applies to the
+    /// application's next statement. With <c>completion_type = CHAIN</c>, a rollback begins a new transaction, in which
+    /// <c>SET TRANSACTION</c> fails.
     /// </summary>
     public override async Task PreventDirtyReadAsync(DbCommand command, CancellationToken cancellation)
     {
@@ -39,7 +42,8 @@ internal class MySqlDialect : SqlDialect
 
     /// <summary>
     /// Uses <c>INSERT IGNORE</c>, whose row count reveals a duplicate. The row count of the alternative,
-    /// <c>ON DUPLICATE KEY UPDATE</c>, depends on the connection's <c>UseAffectedRows</c>.
+    /// <c>ON DUPLICATE KEY UPDATE</c>, depends on the connection's <c>UseAffectedRows</c>. The savepoint lets
+    /// <see cref="PrepareCommitAsync"/> check that the transaction is still open.
     /// </summary>
     public override void SetReceiptInsert(DbCommand command, string intoValues) =>
         command.CommandText = $"INSERT IGNORE {intoValues}; SAVEPOINT {Savepoint}";
@@ -47,8 +51,9 @@ internal class MySqlDialect : SqlDialect
     public override int InsertedNonceOf(FloodInboxReceipt receipt) => ~receipt.Nonce;
 
     /// <summary>
-    /// Marks the receipt as finished. If the transaction has ended, the savepoint is gone, so the server reports an
-    /// error and skips the update. The commit alone would report success.
+    /// Releases the savepoint that was set with the receipt's insert, and marks the receipt as finished. If the
+    /// transaction has already ended, the savepoint is gone, so the server reports an error and skips the update.
+    /// Without this check, the commit would report success.
     /// </summary>
     public override async Task PrepareCommitAsync(
         TableSql table, FloodInboxReceipt receipt, CancellationToken cancellation)
@@ -76,12 +81,15 @@ internal class MySqlDialect : SqlDialect
         : "The server has binlog_format = STATEMENT, with which it refuses writes under READ COMMITTED. Set "
             + "binlog_format to ROW or MIXED, or pass IsolationLevel.RepeatableRead to RunOnceAsync.";
 
-    /// <summary>Both drivers put the server's error number into the exception's data.</summary>
+    /// <summary>
+    /// Returns the server's error number, which both MySqlConnector and Oracle's driver put into the exception's data.
+    /// </summary>
     protected static int? NumberOf(DbException error) => error.Data["Server Error Code"] as int?;
 
     /// <summary>
-    /// The query tries each name of the variable in turn. <c>SHOW VARIABLES</c> would find either name, but takes about
-    /// a millisecond.
+    /// Reads the connection's isolation level. The variable's name depends on the server's version, so the method tries
+    /// the other name if the first is unknown. <c>SHOW VARIABLES</c> would find either name, but takes about a
+    /// millisecond.
     /// </summary>
     private async Task<object?> ReadLevelAsync(DbCommand command, CancellationToken cancellation)
     {

@@ -11,8 +11,9 @@ internal sealed class OracleMySqlDialect : MySqlDialect
     private static readonly int?[] ConstraintViolations = [1022, 1048, 1062, 1169, 1216, 1217, 1451, 1452, 1586];
 
     /// <summary>
-    /// The driver ignores a cancellation while the insert waits for a lock, and never returns after a command timeout.
-    /// The server's <c>innodb_lock_wait_timeout</c> ends the wait instead.
+    /// Turns off the insert's command timeout, because the driver never returns after such a timeout. The driver also
+    /// ignores a cancellation while the insert waits for a lock, so the server's <c>innodb_lock_wait_timeout</c> is
+    /// what limits that wait.
     /// </summary>
     public override void SetReceiptInsert(DbCommand command, string intoValues)
     {

@@ -9,8 +9,9 @@ internal sealed class PostgresDialect : SqlDialect
         command.CommandText = $"INSERT {intoValues} ON CONFLICT DO NOTHING";
 
     /// <summary>
-    /// PostgreSQL reports success for the commit of an aborted transaction, but refuses a savepoint in it. Npgsql sends
-    /// the savepoint in the commit's round trip.
+    /// Sets a savepoint, so that an aborted transaction causes an error. PostgreSQL refuses a savepoint in such a
+    /// transaction, whereas its commit would report success. The check costs no round trip, because Npgsql sends the
+    /// savepoint together with the commit.
     /// </summary>
     public override Task PrepareCommitAsync(
         TableSql table, FloodInboxReceipt receipt, CancellationToken cancellation) =>

@@ -28,7 +28,8 @@ internal class SqlDialect
 
     /// <summary>
     /// The syntax that makes a <c>DELETE</c> or <c>UPDATE</c> use the primary key's index; null if no hint is needed.
-    /// Some databases prefer to scan a small table, and the scan waits for every row of an open transaction.
+    /// Without the hint, some databases scan a small table, and the scan waits for every row that another open
+    /// transaction has locked.
     /// </summary>
     public virtual KeyHintSyntax? KeyHint => null;
 
@@ -48,15 +49,18 @@ internal class SqlDialect
         return command.ExecuteNonQueryAsync(cancellation);
     }
 
-    /// <summary>Makes a command insert a receipt. If the key exists, the command inserts no row, or fails.</summary>
+    /// <summary>
+    /// Sets a command's SQL so that it inserts a <see cref="FloodInboxReceipt"/>. If the receipt's key exists, the
+    /// command either inserts no row or fails, depending on the dialect.
+    /// </summary>
     /// <param name="command">The command, which has its parameters.</param>
     /// <param name="intoValues">The statement from its <c>INTO</c> on.</param>
     public virtual void SetReceiptInsert(DbCommand command, string intoValues) =>
         command.CommandText = $"INSERT {intoValues}";
 
     /// <summary>
-    /// Returns the value for a new receipt's nonce column. MySQL uses the negated nonce, which marks the work as
-    /// unfinished.
+    /// Returns the value to insert as a new receipt's <see cref="FloodInboxReceipt.Nonce"/>. MySQL uses the nonce's
+    /// bitwise complement, which is negative and so marks the handler's work as unfinished.
     /// </summary>
     public virtual int InsertedNonceOf(FloodInboxReceipt receipt) => receipt.Nonce;
 
@@ -73,16 +77,21 @@ internal class SqlDialect
     public virtual bool IsContention(DbException error) => error.SqlState is ['4', '0', ..];
 
     /// <summary>
-    /// True if the server may have rolled the transaction back unnoticed by the driver, and would then commit each
-    /// further statement by itself.
+    /// True if the error may mean that the server has rolled the transaction back without the driver noticing. The
+    /// server would then commit each further statement on its own.
     /// </summary>
     public virtual bool MayHaveRolledBack(DbException error) => false;
 
-    /// <summary>Returns what to change if a server setting has refused a receipt, or null for other errors.</summary>
+    /// <summary>
+    /// Returns advice for the user if a server setting has made the insert of a receipt fail, or null for other errors.
+    /// </summary>
     public virtual string? FindRemedy(DbException error) => null;
 }
 
-/// <summary>The format strings of statements that force the primary key of the table {0}, whose alias is {1}.</summary>
+/// <summary>
+/// The format strings of statements that force the use of the primary key's index. In both, {0} is the table and {1} is
+/// its alias.
+/// </summary>
 /// <param name="Delete">A <c>DELETE</c> up to its <c>WHERE</c>.</param>
 /// <param name="Update">An <c>UPDATE</c> up to its <c>WHERE</c>, with the <c>SET</c> clause {2}.</param>
 internal sealed record KeyHintSyntax(string Delete, string Update);

@@ -6,10 +6,13 @@ using Microsoft.Extensions.Logging;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>One attempt at a message or a step: a transaction with the receipt and the work.</summary>
+/// <summary>
+/// One attempt at a handler's database work for a message. A single transaction inserts the
+/// <see cref="FloodInboxReceipt"/>, which marks the work as done, and runs the work.
+/// </summary>
 /// <param name="work">The work. Its context must have no transaction.</param>
 /// <param name="receipt">The receipt to insert.</param>
-/// <param name="writers">The queue in which the attempt waits for its turn.</param>
+/// <param name="writers">The queue in which the attempt waits for its turn if the database is SQLite.</param>
 /// <param name="logger">The inbox's logger.</param>
 internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, SqliteWriterQueue writers, ILogger logger)
 {
@@ -97,8 +100,9 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The caller throws the attempt's own exception, so that an outage of the database leads to a retry.
-            // Only the handler's own SQL can have committed the receipt early, because EF Core's statements never
-            // commit. Without such SQL, a rollback that fails in an outage has still left nothing behind.
+            // A receipt needs deleting only if the handler's raw SQL has committed it early, because EF Core's own
+            // statements never commit. Without raw SQL, an outage leaves no receipt behind, so it is logged as a
+            // skipped deletion rather than a failed one.
             var isOutage = e is DbException or OperationCanceledException
                 || _context.Database.GetDbConnection().State != ConnectionState.Open;
             if (isOutage && !hasRunRawSql)
@@ -117,7 +121,10 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         return true;
     }
 
-    /// <summary>Begins the transaction and inserts the receipt. Returns null if the work may run.</summary>
+    /// <summary>
+    /// Begins the transaction and inserts the receipt. Returns null if the work may run, and otherwise the result that
+    /// says why it may not.
+    /// </summary>
     private async Task<InboxResult?> ClaimWithinAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -181,7 +188,7 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         catch (DbException) when (_table.Dialect.RefusesSecondRollback)
         {
             // The handler's own SQL has ended the transaction, so the rollback has failed. The context still refers to
-            // that transaction.
+            // that transaction, so clear the reference.
             await _context.Database.UseTransactionAsync(null).ConfigureAwait(false);
         }
     }
@@ -192,7 +199,10 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
     /// </summary>
     private sealed class SingleAttemptStrategy(DbContext context) : ExecutionStrategy(context, 0, TimeSpan.Zero)
     {
-        /// <summary>If true, EF Core buffers results, so that a loop over a query can run other queries.</summary>
+        /// <summary>
+        /// Copies the value of the context's own strategy, although this strategy never retries. If the value is true,
+        /// EF Core buffers results, and a handler may rely on that to run queries inside a loop over another query.
+        /// </summary>
         public override bool RetriesOnFailure { get; } = context.Database.CreateExecutionStrategy().RetriesOnFailure;
 
         protected override bool ShouldRetryOn(Exception exception) => false;

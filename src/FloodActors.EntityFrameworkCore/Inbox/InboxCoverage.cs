@@ -35,9 +35,9 @@ internal sealed class InboxCoverage(
     }
 
     /// <summary>
-    /// Finds another group or subscription that gets the same messages under the same consumer name. The two would
-    /// share their receipts, so only the first of them would run each message. That is intended only if both have the
-    /// same handlers, as while a group is being renamed.
+    /// Returns the end of an error message if another group or subscription gets the same messages as the named one,
+    /// under the same consumer name; otherwise null. The two would share their receipts, so only the first of them
+    /// would run each message. That is allowed only if both have the same handlers, as while a group is being renamed.
     /// </summary>
     public string? FindSharedReceipts(string name)
     {

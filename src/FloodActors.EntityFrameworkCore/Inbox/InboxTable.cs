@@ -9,7 +9,9 @@ internal sealed class InboxTable(DbContext context)
 
     public SqlDialect Dialect => Sql.Dialect;
 
-    /// <summary>The rows, for a deletion. A query must use <see cref="ReadAsync"/>.</summary>
+    /// <summary>
+    /// The table's rows, for deletions only. A query must use <see cref="ReadAsync"/>, which prevents dirty reads.
+    /// </summary>
     private IQueryable<FloodInboxReceipt> Rows => context.Set<FloodInboxReceipt>().IgnoreQueryFilters();
 
     /// <summary>Returns why a context cannot have an inbox, as the end of a sentence about the inbox.</summary>

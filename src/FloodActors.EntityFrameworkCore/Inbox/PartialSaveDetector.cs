@@ -21,8 +21,9 @@ internal sealed class PartialSaveDetector : IDisposable
     public void OnStatements(DbContext source, int count) => SavesOf(source).Push(Pop(source) + count);
 
     /// <summary>
-    /// A handler that sets its own savepoint must roll back its failed saves itself. EF Core sets its automatic
-    /// savepoints only during a save.
+    /// Notes whether the handler, rather than EF Core, has set a savepoint. It is the handler's if no save is running,
+    /// or if EF Core's automatic savepoints are unavailable. Failed saves are then no longer reported, because such a
+    /// handler must roll them back itself.
     /// </summary>
     public void OnSavepoint(DbContext source) =>
         _hasOwnSavepoint |= SavesOf(source).Count == 0 || LacksAutomaticSavepoints(source);
@@ -43,8 +44,8 @@ internal sealed class PartialSaveDetector : IDisposable
     {
         if (_statements.TryGetValue(source, out var saves)) return saves;
         source.SavedChanges += OnSaved;
-        // A concurrency conflict is detected through the context's event, because an interceptor cannot know whether a
-        // later interceptor suppresses the conflict.
+        // Failures are observed through the context's event rather than an interceptor. An interceptor that sees a
+        // concurrency conflict cannot know whether a later interceptor suppresses that conflict.
         source.SaveChangesFailed += OnSaveFailed;
         return _statements[source] = [];
     }

@@ -3,8 +3,8 @@ using System.Collections.Concurrent;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Lets an inbox's transactions take turns on an SQLite database, which has one writer. Its driver would block a thread
-/// for each waiting transaction, and serve them in no order.
+/// Lets an inbox's transactions take turns on an SQLite database, which allows one writer at a time. Without this
+/// queue, the driver would block a thread for each waiting transaction, and serve the transactions in no fixed order.
 /// </summary>
 /// <param name="isPerDatabase">
 /// True if each connection string has its own queue, so that tenants with a file each do not wait for each other.

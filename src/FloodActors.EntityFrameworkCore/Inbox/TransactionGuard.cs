@@ -94,7 +94,8 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     }
 
     /// <summary>
-    /// Counts the statements of a batch after its first one, which <see cref="BeforeCommand"/> has counted.
+    /// Counts the statements of a <c>SaveChanges</c> batch, except one. The batch is sent as a single command, which
+    /// <see cref="BeforeCommand"/> counts as one statement.
     /// </summary>
     public void BeforeBatch(BatchEventData batch)
     {

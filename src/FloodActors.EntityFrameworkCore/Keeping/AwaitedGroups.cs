@@ -4,8 +4,8 @@ namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
 /// Lists the consumer groups that must finish a message before its outbox row is deleted. These are the flood's groups,
-/// and the <see cref="RememberedGroups"/> in the database. The class adds to each side the groups that only the other
-/// side has.
+/// and the <see cref="RememberedGroups"/> in the database. The class saves the flood's groups in the database, and
+/// creates in the flood any remembered group that the flood lacks.
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="registered">The groups of this application's handler classes, which may not have started yet.</param>
@@ -18,7 +18,10 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
     private long _keyChanges = -1;
     private volatile ILookup<string, AwaitedGroup> _byTopic = Array.Empty<AwaitedGroup>().ToLookup(one => one.Topic);
 
-    /// <summary>The groups of the topics that have had kept rows since this instance acquired the lease.</summary>
+    /// <summary>
+    /// The groups of the topics passed to <see cref="AddTopic"/>. Those are the topics for which this instance has seen
+    /// a row that stays in the outbox until its message is finished.
+    /// </summary>
     public IEnumerable<AwaitedGroup> All =>
         _byTopic.Where(topic => _topics.Contains(topic.Key)).SelectMany(one => one);
 
@@ -28,7 +31,7 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
     public void AddTopic(string topic) => _topics.Add(topic);
 
     /// <summary>
-    /// Whether a group has a replicated copy of a message, as a dead letter or as a postponed message.
+    /// Whether the flood holds a message outside its log for a group, as a dead letter or as a postponed message.
     /// </summary>
     public bool HasCopy(AwaitedGroup group, MessageId id) =>
         _values.ContainsKey(ConsumerGroupKeyFormat.DeadLetter(group.Hash, id))
@@ -41,7 +44,10 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         await UpdateAsync(table, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Reads the flood's groups. The call sends a statement only if a group is new or deleted.</summary>
+    /// <summary>
+    /// Reads the flood's groups, and creates the awaited groups that the flood lacks. The method uses the database only
+    /// if a group must be added to, or removed from, the <see cref="RememberedGroups"/>.
+    /// </summary>
     public async Task UpdateAsync(OutboxTable table, CancellationToken cancellation)
     {
         var (changes, values) = await flood.Invoke(node => (
@@ -58,8 +64,8 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         ];
         var present = own.Union(_progress.Keys.Select(key => new GroupNameDto(key.Group, key.Topic)))
             .Where(name => name.Topic is not null).ToHashSet();
-        // Forget a deleted group only if the deletion is later than its entry, because an instance of another flood may
-        // have added the group again since.
+        // Remove a deleted group from the database only if it was remembered no later than its deletion. Otherwise, an
+        // instance of another flood may have added the group again since the deletion.
         var deleted = _remembered.Where(one => !present.Contains(one.Name) && DeletedAt(one.Name) >= one.SinceUnixMs)
             .Select(one => one.Name).ToList();
         var added = present.Where(name => _topics.Contains(name.Topic!)).Except(_remembered.Select(one => one.Name))
@@ -84,7 +90,9 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
             is { } deletion ? (deletion.Appended ?? deletion.Received).ToUnixTimeMilliseconds() : null;
 }
 
-/// <summary>A consumer group for which rows wait.</summary>
+/// <summary>
+/// A consumer group that must finish a message before the message's outbox row is deleted.
+/// </summary>
 /// <param name="Topic">The group's topic.</param>
 /// <param name="Name">The group's name.</param>
 /// <param name="IsOwn">Whether this application has a member of the group.</param>

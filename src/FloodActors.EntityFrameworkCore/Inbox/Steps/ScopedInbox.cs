@@ -6,7 +6,9 @@ namespace FloodActors.EntityFrameworkCore;
 /// <summary>The <see cref="IFloodInbox"/> of a scope. It refuses calls unless a handler runs in that scope.</summary>
 internal sealed class ScopedInbox : IFloodInbox
 {
-    /// <summary>The executor of the running handler; null before and after its call.</summary>
+    /// <summary>
+    /// Runs the <c>RunOnceAsync</c> calls of the scope's handler. It is null before and after that handler runs.
+    /// </summary>
     public StepExecutor? Steps { get; set; }
 
     public Task<bool> RunOnceAsync(

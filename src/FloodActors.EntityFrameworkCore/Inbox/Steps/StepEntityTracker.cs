@@ -6,8 +6,8 @@ using Microsoft.EntityFrameworkCore.Metadata;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Records which entities a step loads, adds or changes, so that they can be detached after its rollback. They may hold
-/// values that the database never got, which a later save would commit.
+/// Records which entities a step (one call of <c>RunOnceAsync</c>) loads, adds or changes, so that they can be detached
+/// after the step's rollback. Those entities may hold rolled-back values, which a later save would commit.
 /// </summary>
 /// <remarks>
 /// The class does not restore earlier values, because EF Core would write them into value objects that other entities
@@ -33,8 +33,9 @@ internal sealed class StepEntityTracker : IDisposable
     }
 
     /// <summary>
-    /// Detaches the entities that the step has loaded, added or changed, and all that navigations connect to others. If
-    /// that includes a handler entity, the call detaches all entities, and returns false.
+    /// Detaches the entities that the step has loaded, added or changed, and every entity for which
+    /// <see cref="HasNavigations"/> is true. If that includes an entity that the handler has loaded outside the steps,
+    /// the method detaches all entities, and returns false.
     /// </summary>
     /// <param name="cause">The exception with which EF Core has refused the step's changes, if any.</param>
     public bool TryDetach(out Exception? cause)
@@ -47,7 +48,7 @@ internal sealed class StepEntityTracker : IDisposable
             _tracker.DetectChanges();
             foreach (var entry in _tracker.Entries().Where(MayBeStale).ToList()) entry.State = EntityState.Detached;
         }
-        // EF Core refuses some changes, such as that of a key, and an entity's getter may throw any exception.
+        // DetectChanges throws for some changes, such as a modified key, and an entity's getter may throw anything.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             cause = e;
@@ -68,8 +69,9 @@ internal sealed class StepEntityTracker : IDisposable
     }
 
     /// <summary>
-    /// Returns whether an entity has navigations, and so counts as changed by the step. A step can change a collection,
-    /// as by adding a many-to-many row, while the entity with that collection stays <c>Unchanged</c>.
+    /// Returns whether an entity type is part of a relationship that has a navigation. Every entity of such a type
+    /// counts as changed by the step, because a step can change a collection, as by adding a many-to-many row, while
+    /// the entity with that collection stays <c>Unchanged</c>.
     /// </summary>
     private static bool HasNavigations(IEntityType type) =>
         type.GetForeignKeys().Concat(type.GetReferencingForeignKeys()).Any(key =>

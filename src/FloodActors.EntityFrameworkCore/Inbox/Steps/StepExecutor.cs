@@ -7,10 +7,14 @@ using Microsoft.EntityFrameworkCore.ChangeTracking;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Runs the steps of one call of a handler. Steps with different contexts may run concurrently.</summary>
+/// <summary>
+/// Runs the steps of one call of a handler. A step is one call of <c>IFloodInbox.RunOnceAsync</c>. Steps with different
+/// contexts may run concurrently.
+/// </summary>
 /// <remarks>
-/// A handler may catch the failure of a step's work. A refusal, a postponement or a cancellation is thrown again when
-/// the handler returns, because a loop that catches every exception would otherwise finish an incomplete message.
+/// A handler may catch an exception of a step's own work. But if the inbox has refused or postponed a step, or the
+/// handler was cancelled, an exception is thrown when the handler returns. Otherwise, a handler that catches every
+/// exception would finish its message although steps are missing.
 /// </remarks>
 internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleaner, InboxDelivery delivery)
 {
@@ -28,7 +32,8 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     private Exception? _refusal;
 
     /// <summary>
-    /// If this is not null, every step is refused, with an error that consists of "The inbox of CONTEXT" and this text.
+    /// A configuration problem for which every step is refused, or null. The text completes an error message that
+    /// starts with "The inbox of" and the name of the context's type.
     /// </summary>
     public string? Problem { get; init; }
 
@@ -77,7 +82,8 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     /// </summary>
     public void ThrowIfUnfinished()
     {
-        // A cancelled job is never retried, so the handler's own return or exception decides the outcome.
+        // A cancelled token normally forces a retry. A job that was itself cancelled is never retried, so in that case
+        // the handler's own return or exception decides the outcome.
         if (_isUsed && !CancelledJobTokens.Contains(delivery.Cancellation))
             delivery.Cancellation.ThrowIfCancellationRequested();
         if (Volatile.Read(ref _refusal) is { } refusal) ExceptionDispatchInfo.Throw(refusal);
@@ -86,7 +92,8 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     private static bool HasChanges(DbContext context)
     {
         if (!context.ChangeTracker.AutoDetectChangesEnabled) context.ChangeTracker.DetectChanges();
-        // HasChanges is cheap, but stays true after EF Core 10 has saved an update of a complex collection.
+        // ChangeTracker.HasChanges is cheap, but stays true after EF Core 10 has saved an update of a complex
+        // collection. The entries must therefore confirm a true result.
         return context.ChangeTracker.HasChanges() && ChangedEntriesOf(context).Any();
     }
 
@@ -141,8 +148,8 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
             + "SaveChangesAsync, or discard them, for example with Entry(entity).ReloadAsync().");
 
     /// <summary>
-    /// Refuse a step name that this handler call has already used. Its receipt exists, so the second piece of work
-    /// would be skipped as a duplicate, and would be lost.
+    /// Refuses a step name that this handler call has already used. The first step's receipt exists, so the second
+    /// step's work is skipped as a duplicate, and would be lost without this error.
     /// </summary>
     private void ThrowIfRepeated(FloodInboxReceipt receipt, string? step)
     {

@@ -4,8 +4,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// The inbox that handlers call. It tells the scope's <see cref="IFloodInbox"/> which message is being handled, and
-/// uses no database until the handler runs a step.
+/// The inbox behind <see cref="IFloodInbox"/>. It tells the scope's <see cref="IFloodInbox"/> which message is being
+/// handled, and uses no database until the handler runs a step, which is one call of <c>RunOnceAsync</c>.
 /// </summary>
 internal sealed class StepInbox : IHandlerInbox
 {

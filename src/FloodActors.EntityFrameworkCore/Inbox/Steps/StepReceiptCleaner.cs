@@ -4,8 +4,8 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Deletes expired receipts after a step, through the handler's context. Background work could not do that, because
-/// only the handler knows how to reach a tenant's database.
+/// Deletes expired receipts after a step (one call of <c>RunOnceAsync</c>), through the handler's context. A background
+/// task could not delete them, because only the handler knows how to reach a tenant's database.
 /// </summary>
 /// <remarks>
 /// A round lasts a minute. In each round, the first step on a table deletes one batch, and so does each further step

@@ -5,8 +5,9 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// The superseded inbox, which runs each covered handler in one transaction of its scope's context, and saves that
-/// context. Its behaviour is released, and must not change.
+/// The inbox of <c>AddFloodInbox&lt;TContext&gt;</c>, which <see cref="IFloodInbox"/> supersedes. It runs each covered
+/// handler in one transaction of its scope's context, and saves that context. Existing applications rely on this
+/// behaviour, so it must not change.
 /// </summary>
 internal sealed class WrappingInbox<TContext> : IHandlerInbox
     where TContext : DbContext
