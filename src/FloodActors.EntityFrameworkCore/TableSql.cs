@@ -94,7 +94,10 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
         return (property, _sql.GenerateParameterNamePlaceholder(name));
     }
 
-    /// <summary>Inserts a row without <c>SaveChanges</c>, whose overrides may need a current user.</summary>
+    /// <summary>
+    /// Inserts a row with plain SQL. It avoids <c>SaveChanges</c>, because the application's override of that method
+    /// may need a current user, and the outbox's background work has none.
+    /// </summary>
     public async Task InsertAsync((string Property, object Value)[] values, CancellationToken cancellation)
     {
         await Database.OpenConnectionAsync(cancellation).ConfigureAwait(false);

@@ -19,8 +19,8 @@ internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTi
     public DateTimeOffset TrackedAt => trackedAt;
 
     /// <summary>
-    /// The change of the schedule that the row still holds, although the scheduler has published the message. Null once
-    /// the row holds the message itself.
+    /// The request to schedule the message, which the row still holds although the scheduler has already published the
+    /// message. Null if the row holds the plain message, as it does after <see cref="RowKeeper"/> has rewritten it.
     /// </summary>
     public ScheduleChange? Change { get; set; }
 
@@ -39,8 +39,8 @@ internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTi
     }
 
     /// <summary>
-    /// Whether the group's completion record or checkpoint shows that it has finished the message. A dead letter is not
-    /// finished.
+    /// Whether the group's completion record or checkpoint shows that it has finished the message, or the message is
+    /// older than the time from which the group reads. A dead-lettered message is not finished.
     /// </summary>
     public bool IsFinishedIn(AwaitedGroup group) => _finishedIn.Contains(group.Id)
         || group.Progress?.Finished.Contains(id, Logged?.SequenceId ?? id) == true

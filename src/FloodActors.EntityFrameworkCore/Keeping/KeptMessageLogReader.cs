@@ -14,7 +14,7 @@ internal sealed class KeptMessageLogReader(Flood flood)
     private readonly RunningNodeLogReader _log = flood.CreateLogReader();
     private long? _readUpTo;
 
-    /// <summary>Removes from a set the ids that the log has before a position.</summary>
+    /// <summary>Removes from the set the id of each message that the log holds before the given position.</summary>
     public async Task RemoveLoggedAsync(HashSet<MessageId> ids, long before, CancellationToken cancellation)
     {
         var (first, _) = await _log.GetBoundsAsync(cancellation).ConfigureAwait(false);
@@ -22,8 +22,9 @@ internal sealed class KeptMessageLogReader(Flood flood)
     }
 
     /// <summary>
-    /// Reads the log's new entries. It also searches the earlier entries for messages that the previous call did not
-    /// have.
+    /// Sets each message's location in the log, and notes which groups have completed it. The method reads the entries
+    /// that were added since the previous call. It searches older entries only for messages that it has not looked for
+    /// before.
     /// </summary>
     /// <returns>The position of the oldest message in the log.</returns>
     public async Task<long> UpdateAsync(

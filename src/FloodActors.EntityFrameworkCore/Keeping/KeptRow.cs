@@ -13,7 +13,10 @@ internal readonly record struct RowKey(long Id, long CreatedAtUnixMs)
         new() { Id = Id, CreatedAtUnixMs = CreatedAtUnixMs, KeptBy = FloodOutboxMessage.UntilFinished };
 }
 
-/// <summary>What this flood has done with the message or the change of the schedule in an outbox row.</summary>
+/// <summary>
+/// What this flood has done with an outbox row. A row holds either a plain message, or a <see cref="ScheduleChange"/>,
+/// which schedules or cancels a message.
+/// </summary>
 internal enum KeptRowState
 {
     /// <summary>The row has a message that has been published, in this flood or in another.</summary>
@@ -22,7 +25,7 @@ internal enum KeptRowState
     /// <summary>The row schedules a message, which waits for its due time.</summary>
     Scheduled,
 
-    /// <summary>The row's change of the schedule has not reached this flood.</summary>
+    /// <summary>The row schedules or cancels a message, but this flood's schedule does not reflect that yet.</summary>
     Unapplied,
 
     /// <summary>
@@ -32,11 +35,14 @@ internal enum KeptRowState
     Void,
 }
 
-/// <summary>A decoded row.</summary>
+/// <summary>
+/// A decoded outbox row. With <c>KeepUntilFinished</c>, a row is kept in the table after the relay has published it,
+/// until its work is finished.
+/// </summary>
 /// <param name="Key">The row.</param>
 /// <param name="Topic">The topic of the row's message.</param>
 /// <param name="Id">The id of the message that the row publishes, now or later; null for a cancellation.</param>
-/// <param name="Change">The row's change of the schedule; null for a message that is due at once.</param>
+/// <param name="Change">The row's request to schedule or cancel a message; null for a plain message.</param>
 internal sealed record KeptRow(RowKey Key, string Topic, MessageId? Id, ScheduleChange? Change)
 {
     /// <summary>The due time of a scheduled message in UTC ticks; otherwise 0.</summary>
@@ -70,8 +76,8 @@ internal sealed record KeptRow(RowKey Key, string Topic, MessageId? Id, Schedule
         if (Id is not { } id) return (KeptRowState.Void, null);
         if (latest.Supersedes(change))
             return (node.State.HasSeen(id) ? KeptRowState.Published : KeptRowState.Void, null);
-        // The row is still valid if the schedule's latest version is the row's own change, or is the tombstone that the
-        // scheduler writes after it has published the message.
+        // Nothing has cancelled or replaced the row's message. Either the message still waits in the schedule, or the
+        // scheduler has published it and has replaced its entry with a tombstone.
         return keys.EntryOf(change.Header) is { } entry && keys.Schedule.Find(entry) is { } waiting
             ? (KeptRowState.Scheduled, waiting) : (KeptRowState.Published, null);
     }

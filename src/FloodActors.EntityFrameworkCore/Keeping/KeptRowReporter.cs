@@ -1,6 +1,6 @@
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>A summary of the published rows whose work is unfinished.</summary>
+/// <summary>A summary of the outbox rows that have been published or scheduled, and whose work is unfinished.</summary>
 /// <param name="Count">Their number.</param>
 /// <param name="Groups">The number of published rows that each group has not finished.</param>
 /// <param name="Problem">What needs an operator, as the end of a sentence about the outbox; otherwise null.</param>
@@ -13,8 +13,9 @@ internal sealed class KeptRowReporter(Flood flood)
     internal static readonly TimeSpan StallThreshold = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// How often a sweep asks for the groups' status. The status of a group without members must be read from the log,
-    /// which is too slow for every sweep.
+    /// The minimum time between two queries for the groups' status. A report follows every sweep (the pass that deletes
+    /// finished rows), but the status of a group without members must be read from the log, which is too slow to do
+    /// that often.
     /// </summary>
     private const long StatusIntervalMs = 5_000;
 
@@ -53,8 +54,8 @@ internal sealed class KeptRowReporter(Flood flood)
     }
 
     /// <summary>
-    /// Describes why a group holds rows up, or returns null. The backlog of this application's groups, and the dead
-    /// letters of any group, are left out, because the groups report those themselves.
+    /// Describes why a group delays the deletion of rows, or returns null. A backlog in a group of this application,
+    /// and dead letters in any group, do not count as problems here, because the groups report those themselves.
     /// </summary>
     private string? Describe(AwaitedGroup group, int rows, int outOfLog)
     {
@@ -75,12 +76,15 @@ internal sealed class KeptRowReporter(Flood flood)
 
         public int Rows { get; set; }
 
-        /// <summary>Whether a row has been watched for the <see cref="StallThreshold"/>.</summary>
+        /// <summary>
+        /// Whether the group has an unfinished row that this instance has tracked for at least the
+        /// <see cref="StallThreshold"/>.
+        /// </summary>
         public bool HasOld { get; set; }
 
         /// <summary>
-        /// The number of rows that have waited that long, and whose messages are no longer in the log, dead-lettered or
-        /// postponed.
+        /// The number of rows that have waited that long, and whose messages the group can no longer get: the message
+        /// has left the log, and the group holds it neither as a dead letter nor as a postponed message.
         /// </summary>
         public int OutOfLog { get; set; }
     }

@@ -4,9 +4,10 @@ using FloodActors.Together.Groups;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Finds the kept rows whose messages this flood lacks. A row that is due is marked as new again, so the relay
-/// publishes it in the order of the ids. The other rows return to the schedule afterwards. A new restorer is created
-/// whenever this node acquires the lease.
+/// Finds the kept rows (published, but not finished) whose messages this flood lacks, as after the loss of its stores.
+/// A row that is due is marked as new again, so the relay publishes it in the order of the ids. The other rows return
+/// to the schedule afterwards. A new restorer is created whenever this node acquires the <see cref="OutboxLease"/>,
+/// which lets only one flood handle the outbox's work.
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="table">The table.</param>
@@ -16,7 +17,10 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     /// <summary>One search of the log looks for this many messages.</summary>
     private const int MaxCandidates = 50_000;
 
-    /// <summary>A message counts as due if it might become due while a full schedule is being restored.</summary>
+    /// <summary>
+    /// A message that becomes due within this time is treated as due already, because restoring a full schedule can
+    /// take that long.
+    /// </summary>
     private static readonly TimeSpan DueSoon = TimeSpan.FromMinutes(2);
 
     private readonly RowBatchReader _reader = new();
@@ -39,9 +43,15 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         return (await FindLackingAsync(unknown, cancellation).ConfigureAwait(false)).Count == 0;
     }
 
-    /// <summary>Reads all rows, from the newest. Returns the number of rows that are published again.</summary>
-    /// <param name="isRelayWaiting">Whether no relay runs, so that new rows may be deleted too.</param>
-    /// <param name="cancellation">Cancels the pass. The next takeover repeats it.</param>
+    /// <summary>
+    /// Reads all rows, from the newest, and restores those whose messages the flood lacks. Returns their number,
+    /// including the rows that are not due and are left to <see cref="RescheduleAsync"/>.
+    /// </summary>
+    /// <param name="isRelayWaiting">
+    /// Whether the relay starts only after this call. If so, the call may also delete an unpublished row that a later
+    /// row cancels or replaces.
+    /// </param>
+    /// <param name="cancellation">Cancels the pass. The next holder of the lease repeats it.</param>
     public async Task<long> RestoreAsync(bool isRelayWaiting, CancellationToken cancellation)
     {
         var (laterKeys, candidates, restored) = (new HashSet<string>(), new List<KeptRow>(), 0L);
@@ -83,7 +93,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     /// new, because the relay would then have to publish next month's reminders before any new job.
     /// </summary>
     /// <param name="headerOf">Returns the header with which the relay would publish a row.</param>
-    /// <param name="cancellation">Cancels the pass. The next takeover repeats it.</param>
+    /// <param name="cancellation">Cancels the pass. The next holder of the lease repeats it.</param>
     public async Task RescheduleAsync(Func<FloodOutboxMessage, byte[]> headerOf, CancellationToken cancellation)
     {
         if (_notDue.Count == 0) return;
@@ -101,8 +111,9 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             var unknown = rows.FindAll(row => latest[row] is null);
             var results = await flood.AppendDeferredAsync(
                 unknown.Select(row => (row.Kind, headerOf(row), row.Body)), Saved.OnDisk).ConfigureAwait(false);
-            // Mark the remaining rows as new. The relay then decides between two versions of a scheduled message, and
-            // reports a rejection.
+            // Mark the remaining rows as new, so that the relay handles them. For each of them, either the schedule has
+            // another version of the message, and the relay chooses between the two, or the node has not accepted the
+            // message, and the relay tries again and reports any rejection.
             var applied = unknown.Zip(results).Where(pair => pair.Second is Appended).Select(pair => pair.First);
             await ResetAsync([.. rows.Except(replaced).Except(applied)], cancellation).ConfigureAwait(false);
             if (_notDue.Count == 0) break;
@@ -125,8 +136,9 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         .Where(row => row.StateIn(node).State switch
         {
             KeptRowState.Scheduled => false,
-            // The schedule's entry comes from an earlier row, so this row must be applied again. After a flood regains
-            // the lease, a wrong clock can make its outdated entry look newer.
+            // Apply the row again if the schedule's entry that supersedes it comes from an earlier row of this outbox,
+            // because the later row must win. A wrong clock can give the earlier row a higher version, and a flood that
+            // regains the lease may still have that row's entry.
             KeptRowState.Void => row.Id is not null
                 && node.State.Keys.FindLatest(row.Change!)!.Row is { } other && other.Outbox == outbox
                 && other.Id < row.Key.Id,

@@ -5,16 +5,20 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>The limits of an outbox that keeps its rows. Only tests register other values.</summary>
+/// <summary>The limits of an outbox with <c>KeepUntilFinished</c>. Only tests register other values.</summary>
 /// <param name="Lease">The periods of the lease.</param>
 /// <param name="MaxRowsPerTopic">See <see cref="KeptRowTracker"/>.</param>
-/// <param name="MaxUnsweptRows">The relay pauses while this many published rows await their first sweep.</param>
+/// <param name="MaxUnsweptRows">
+/// The relay pauses while this many published rows have not yet been seen by a sweep, the periodic pass that deletes
+/// finished rows.
+/// </param>
 internal sealed record KeptRowLimits(LeaseTiming Lease, int MaxRowsPerTopic = 50_000, int MaxUnsweptRows = 100_000);
 
 /// <summary>
-/// Implements <c>KeepUntilFinished</c> on one instance: a published row stays in the table until its work is finished,
-/// and only the holder of a lease relays. Whenever this instance acquires the lease, the service publishes the
-/// remaining rows again that the flood lacks. It then runs the relay beside a loop that deletes finished rows.
+/// Implements <c>KeepUntilFinished</c> on one instance: a published row stays in the table until its work is finished.
+/// Only the holder of a lease in the outbox's database relays, so that only one flood handles that work. Whenever this
+/// instance acquires the lease, the service republishes the rows whose messages the flood lacks. It then runs the relay
+/// beside a loop that deletes finished rows.
 /// </summary>
 internal sealed class KeptRowService
 {
@@ -56,9 +60,9 @@ internal sealed class KeptRowService
         !Lease.Known.IsCompleted || (!Fence.IsExcluded && (_isRestoring || !Fence.IsWorking));
 
     /// <summary>
-    /// Prepares this instance to read and to acquire the lease. It also lists the groups of this application's handlers
-    /// in the database, so that the lease's holder keeps rows for them even if it runs a version without those
-    /// handlers.
+    /// Prepares this instance to read and to acquire the lease. It also records the consumer groups of this
+    /// application's handlers in the database, except those of recurring jobs. The lease's holder then keeps rows for
+    /// these groups, even if it runs a version of the application without those handlers.
     /// </summary>
     public Task JoinAsync(long outbox, CancellationToken cancellation)
     {
@@ -68,8 +72,9 @@ internal sealed class KeptRowService
     }
 
     /// <summary>
-    /// Waits at a stop until the running calls of the handler classes have ended. The last instance of a flood keeps
-    /// the lease for that time, because another flood would otherwise start the same jobs.
+    /// Waits during shutdown until this application's consumers and recurring jobs have stopped. The last instance of a
+    /// flood calls this before it releases the lease, because another flood could otherwise acquire the lease and start
+    /// the jobs that are still running here.
     /// </summary>
     public async Task WhenConsumersHaveStoppedAsync(CancellationToken deadline) => await Task.WhenAll(
         from member in GroupRegistry.Of(_flood)
@@ -124,8 +129,8 @@ internal sealed class KeptRowService
     }
 
     /// <summary>
-    /// Deletes finished rows every second while this instance holds the lease. One last pass follows before the
-    /// release, so that the next flood repeats no finished work.
+    /// Deletes finished rows every second while this instance holds the lease. One last pass runs before the lease is
+    /// released, because the next flood to hold the lease would repeat the work of any finished row that remained.
     /// </summary>
     private async Task SweepAsync(RowKeeper keeper, OutboxTable table, CancellationToken term)
     {

@@ -3,8 +3,9 @@ using FloodActors.Keys;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Holds the kept rows that the sweeps watch, without their payloads. A scheduled row only refers to the schedule's
-/// entry. The tracker holds the oldest published rows of each topic, and reads later rows when those are finished.
+/// Tracks the kept rows, which stay in the outbox's table until their work is finished, so that <see cref="RowKeeper"/>
+/// can find the finished ones. To limit memory, it omits payloads, and only refers to the schedule's entry for a
+/// scheduled row. It also tracks only the oldest published rows of each topic, and reads later rows as those finish.
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="groups">The tracker adds each row's topic to these groups.</param>
@@ -33,14 +34,16 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
     }
 
     /// <summary>
-    /// Adds the relay's new rows, and updates the rows whose scheduled messages have been published or cancelled. It
-    /// also reads further rows of each topic that has fallen to half of its limit.
+    /// Adds the rows that the relay has just published, and updates the rows whose scheduled messages have been
+    /// published or cancelled. If a topic has untracked rows, and its tracked rows have fallen to half of the limit,
+    /// the method also reads more of them.
     /// </summary>
     public async Task UpdateAsync(OutboxTable table, List<KeptRow> added, CancellationToken cancellation)
     {
         foreach (var chunk in added.Chunk(RowBatchReader.MaxRows))
             await AddAsync(chunk, isArriving: false).ConfigureAwait(false);
-        // The schedule is checked after the new rows, so that a cancellation never finishes before the cancelled row.
+        // Check the schedule after adding the new rows. A cancellation's row counts as finished at once, and this order
+        // finishes the row that it cancels in the same call, so the cancellation is never deleted first.
         foreach (var chunk in _scheduled.Where(one => one.Key.IsSuperseded).ToList().Chunk(RowBatchReader.MaxRows))
         {
             await AddAsync([.. chunk.Select(one => RowOf(one.Key.Record, one.Value))], isArriving: true)
@@ -66,7 +69,10 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
         KeptRow.Of(flood, row, new ScheduleChange(value.Author, value.Header!, value.Encoded));
 
     /// <param name="rows">The rows.</param>
-    /// <param name="isArriving">Whether a message that the node has not seen is still on its way.</param>
+    /// <param name="isArriving">
+    /// Whether the rows' messages have just left the schedule. A published message that this node has not seen is then
+    /// still on its way, so the log's older entries need not be searched for it.
+    /// </param>
     private async Task AddAsync(IReadOnlyList<KeptRow> rows, bool isArriving)
     {
         var states = await flood.Invoke(node => rows

@@ -2,8 +2,11 @@ using System.Text.Json.Serialization;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>The value of the lease's row. The row of a released lease holds null.</summary>
-/// <param name="Term">Identifies one holding of the lease by its start, in Unix milliseconds.</param>
+/// <summary>
+/// The holder of the lease in the outbox's database, which lets only one flood handle that outbox's work. This record
+/// is the value of the lease's row; the value is null after a release.
+/// </summary>
+/// <param name="Term">When the holder acquired the lease, in Unix milliseconds. It identifies this acquisition.</param>
 /// <param name="Incarnation">Identifies the holder's process.</param>
 /// <param name="Instance">Names the holder for an operator.</param>
 internal sealed record LeaseHolder(
@@ -22,8 +25,8 @@ internal sealed record LeaseTiming(int PollMs = 2_000, int ValidityMs = 10_000, 
 /// </summary>
 /// <param name="Row">The lease's row.</param>
 /// <param name="IsInThisFlood">Whether the holder is this instance, or a node that it can reach.</param>
-/// <param name="ReadAt">When the statement began that has read or written the row.</param>
-/// <param name="UnchangedSince">The end of the first statement that saw the row's version.</param>
+/// <param name="ReadAt">The start time of the latest SQL statement that read or wrote the row.</param>
+/// <param name="UnchangedSince">The end time of the first SQL statement that saw the row's current version.</param>
 /// <param name="Timing">The periods.</param>
 internal sealed record LeaseView(
     Versioned<LeaseHolder> Row, bool IsInThisFlood, long ReadAt, long UnchangedSince, LeaseTiming Timing)
@@ -34,8 +37,9 @@ internal sealed record LeaseView(
     public bool IsAvailable => Holder is null || ReadAt - UnchangedSince >= Timing.DurationMs;
 
     /// <summary>
-    /// Whether no instance tries to acquire the lease. That happens while the relay is paused, or while it runs on an
-    /// instance without <c>KeepUntilFinished</c>.
+    /// Whether the row has been unchanged for two lease durations, which shows that no instance is trying to acquire
+    /// the lease. That happens while the relay is paused, or while the relay runs on an instance without
+    /// <c>KeepUntilFinished</c>.
     /// </summary>
     private bool IsVacant => ReadAt - UnchangedSince >= 2 * Timing.DurationMs;
 
@@ -46,9 +50,9 @@ internal sealed record LeaseView(
     public bool IsExcluded(long now) => !IsFresh(now) || !(IsInThisFlood || IsAvailable);
 
     /// <summary>
-    /// Keeps an earlier view's <see cref="UnchangedSince"/> if the row has not changed. If this instance has not read
-    /// the row for a while, the time starts again, so that a holder gets a whole period to renew its lease when the
-    /// database returns from an outage.
+    /// Returns this view with the earlier view's <see cref="UnchangedSince"/> if the row has not changed. If the
+    /// earlier view is stale, as after a database outage, the time is not carried over. The holder then has a whole
+    /// lease duration to renew the lease before this instance may take it.
     /// </summary>
     public LeaseView After(LeaseView? earlier) =>
         earlier is not null && earlier.Row.Version == Row.Version && earlier.IsFresh(UnchangedSince)

@@ -3,11 +3,15 @@ using Microsoft.EntityFrameworkCore;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// A permanent row that shows since when the outbox has deleted only finished work. A relay without
-/// <c>KeepUntilFinished</c> also deletes rows whose work is unfinished. It deletes in the order of the ids, and so
-/// deletes the marker first. While the marker exists, a missing row with a higher id is therefore known to be finished.
+/// A permanent outbox row that shows since when only rows with finished work have been deleted. A relay without
+/// <c>KeepUntilFinished</c> also deletes rows whose work is unfinished, but it deletes in the order of the ids, and so
+/// deletes the marker before any later row. While the marker exists, a missing row with a higher id is therefore known
+/// to be finished.
 /// </summary>
-/// <remarks>The marker cancels a message that is never scheduled, so that any release can relay it.</remarks>
+/// <remarks>
+/// The marker's content is the cancellation of a message that is never scheduled. A relay that does not know about
+/// markers, such as one of an older release, can therefore publish it like any other row, without effect.
+/// </remarks>
 internal static class MarkerRow
 {
     private const string Topic = "flood-outbox-marker";

@@ -6,16 +6,17 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Decides whether this node may handle a message of one outbox. A message that the present holder of the lease has
-/// published costs no query. An earlier holder's message is checked against its row, because another flood may have
-/// finished or cancelled that message since.
+/// Decides whether this node may handle a message of one outbox. Only the flood that holds the
+/// <see cref="OutboxLease"/> may do so, or any flood while nobody holds it. A message that was published since the
+/// current holder acquired the lease needs no query. For an older message, the fence checks that its outbox row still
+/// exists, because another flood may have finished or cancelled the message since.
 /// </summary>
 internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, string name, ILogger logger)
     : IOutboxFence
 {
     /// <summary>
-    /// One query reads this many row ids. Messages arrive in about the order of their rows, so the result also answers
-    /// for the following messages.
+    /// One query reads the ids of this many existing rows, starting at the row in question. Messages arrive roughly in
+    /// the order of their rows, so the cached result also serves the following messages.
     /// </summary>
     private const int IdsPerQuery = 1000;
 
@@ -78,8 +79,8 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
     private async ValueTask<bool> IsFinishedAsync(KeptRowMark mark, PendingDelivery? delivery)
     {
         var (id, now) = (mark.Row.Id, Environment.TickCount64);
-        // Cached results can only let a message through. Skipping one needs a new query, because a row that the cache
-        // lacks may have been committed since.
+        // Use cached results only to conclude that a message is unfinished. Concluding that it is finished needs a new
+        // query, because a row that the cache lacks may have been committed since.
         if (_existing.FreshAt(now)?.Contains(id) == true) return false;
         if (_groups.FreshAt(now) is { } groups && !HasWaited(groups, mark, delivery)) return false;
         var isFinished = await database.UseAsync(async table =>
@@ -103,9 +104,10 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
     }
 
     /// <summary>
-    /// Returns whether the row was kept until this group had finished its message. Without a delivery, the scheduler is
-    /// asking, and the answer is true. A group that was added later reads the log's history, and must get those
-    /// messages although their rows are gone.
+    /// Returns whether the database already listed the delivery's consumer group when the message was published. Only
+    /// then did the row's deletion wait for that group, so that a missing row proves that the group has finished. A
+    /// group that was added later reads the log's history, and must get messages whose rows are gone. The result is
+    /// true if there is no delivery, which means that the scheduler is asking.
     /// </summary>
     private static bool HasWaited(List<RememberedGroup> groups, KeptRowMark mark, PendingDelivery? delivery)
     {

@@ -4,8 +4,9 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// One instance's access to the lease of a database. Every instance watches the lease, and the one that runs its
-/// flood's relay tries to hold it. <see cref="LeaseView"/> has the rules.
+/// One instance's access to the lease in the outbox's database, which lets only one flood handle that outbox's work.
+/// Every instance watches the lease, and the one that runs its flood's relay tries to hold it. <see cref="LeaseView"/>
+/// has the rules.
 /// </summary>
 internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTiming timing, string name, ILogger logger)
 {
@@ -39,7 +40,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
     }
 
     /// <summary>Waits for the lease, and runs some work for as long as the lease can be renewed.</summary>
-    /// <param name="work">Runs until its token fires. The lease is released when it has ended.</param>
+    /// <param name="work">Runs until its token is cancelled. The lease is released after the work has ended.</param>
     /// <param name="cancellation">Ends the wait or the work.</param>
     public async Task HoldAsync(Func<LeaseHolder, CancellationToken, Task> work, CancellationToken cancellation)
     {
@@ -84,7 +85,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         }
     }
 
-    /// <summary>Returns when another instance has taken the lease.</summary>
+    /// <summary>Renews the lease periodically. Returns when another instance has taken the lease.</summary>
     private async Task RenewAsync(LeaseHolder holder, CancellationToken cancellation)
     {
         // Do not cancel a renewal. The release is a compare-and-swap, and so must know the version that the last
@@ -103,7 +104,8 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
             if (_view is { } view && view.Holder == holder)
                 await TryWriteAsync(view.Row.Version, holder: null, CancellationToken.None).ConfigureAwait(false);
         }
-        // The provider may throw any exception, which must not hide the reason for the release.
+        // The provider may throw any exception. Only log it, because the caller is in a finally block, where it would
+        // replace the exception that ended the work.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             logger.ReleaseFailed(name, OutboxMonitor.Describe(e));
@@ -119,7 +121,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
             state => state.ReadAsync(RowName, OutboxStateJson.Default.LeaseHolder, cancellation), cancellation)
             .ConfigureAwait(false);
         var isInThisFlood = row.Value is { } holder && await CanReachAsync(holder).ConfigureAwait(false);
-        // Keep the current view if a statement that began later has already set it.
+        // Discard this result if a concurrent read or write that began no earlier has already set the view.
         lock (_gate) return _view?.ReadAt >= started ? _view : Observe(row, isInThisFlood, started);
     }
 

@@ -7,7 +7,9 @@ using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>A value of <see cref="FloodOutboxState"/>. Both parts are null if the row does not exist.</summary>
+/// <summary>
+/// The decoded value and the version of a <see cref="FloodOutboxState"/> row. Both are null if the row does not exist.
+/// </summary>
 internal readonly record struct Versioned<T>(T? Value, long? Version);
 
 /// <summary>Reads the rows of <see cref="FloodOutboxState"/>, and changes them by compare-and-swap.</summary>

@@ -4,9 +4,9 @@ using FloodActors.Together.Recurring;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Saves a recurring job's schedule in the database whenever all of its due occurrences have finished. A flood that
-/// continues from the saved schedule runs the latest occurrence that was due or unfinished, and none that had
-/// succeeded.
+/// Saves a recurring job's schedule, which includes its last and next due times, in the outbox's database whenever no
+/// due occurrence is left to run. A flood that takes over continues from the saved times. It therefore runs the latest
+/// occurrence that has become due since, and repeats none from before the save.
 /// </summary>
 internal sealed class RecurringProgressSaver(Flood flood)
 {
@@ -25,8 +25,8 @@ internal sealed class RecurringProgressSaver(Flood flood)
             var schedule = stored with { OwedSince = null };
             if (_saved.GetValueOrDefault(job) == schedule) continue;
             var saved = await ReadAsync(table, job, cancellation).ConfigureAwait(false);
-            // Never replace a later schedule. A flood that has regained the lease can be behind the flood that held the
-            // lease meanwhile.
+            // Never overwrite a saved schedule whose last occurrence is later. This flood can be out of date if it has
+            // lost and regained the outbox's lease, because another flood ran the job in between.
             if (saved.Value?.Last > schedule.Last || await table.State.TryWriteAsync(
                 RowNameOf(job), saved.Version, schedule, OutboxStateJson.Default.JobScheduleDto, cancellation)
                 .ConfigureAwait(false) is not null) _saved[job] = schedule;

@@ -3,10 +3,13 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>A consumer group that the database knows.</summary>
+/// <summary>A consumer group that is listed in the outbox's database.</summary>
 /// <param name="Group">The group's name.</param>
 /// <param name="Topic">The group's topic.</param>
-/// <param name="SinceUnixMs">When the group was added. Each row that is deleted later has waited for it.</param>
+/// <param name="SinceUnixMs">
+/// When the group was added to the list. From then on, an outbox row of the topic is deleted only after this group has
+/// finished the row's message.
+/// </param>
 internal sealed record RememberedGroup(
     [property: JsonPropertyName("group")] string Group, [property: JsonPropertyName("topic")] string Topic,
     [property: JsonPropertyName("since")] long SinceUnixMs)
@@ -16,8 +19,9 @@ internal sealed record RememberedGroup(
 }
 
 /// <summary>
-/// The list of consumer groups that is stored in the database. Rows wait for these groups even in a flood that has
-/// never had them, such as a new flood, or one that runs the application's previous version during a deployment.
+/// The list of consumer groups that is stored in the outbox's database. An outbox row is not deleted until the listed
+/// groups of its topic have finished its message. That holds even in a flood that has never had those groups, such as a
+/// new flood, or one that runs the application's previous version during a deployment.
 /// </summary>
 internal static class RememberedGroups
 {

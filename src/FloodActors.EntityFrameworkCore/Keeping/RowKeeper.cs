@@ -4,12 +4,16 @@ using FloodActors.Together.Groups;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Keeps the rows that the relay publishes while this instance holds the lease. A periodic sweep deletes each row whose
-/// work is finished. The relay's calls may overlap with a sweep. See docs/internals/kept-rows.md.
+/// Keeps published outbox rows in the table until their work is finished; a periodic sweep then deletes them. A keeper
+/// lives for as long as this instance holds the <see cref="OutboxLease"/>, which lets only one flood handle the
+/// outbox's work. The relay may call the keeper while a sweep runs. See docs/internals/kept-rows.md.
 /// </summary>
 internal sealed class RowKeeper
 {
-    /// <summary>A sweep rewrites at most this many rows, because each takes a statement.</summary>
+    /// <summary>
+    /// The most rows that <see cref="RewriteAsync"/> changes in one sweep, because each row takes its own SQL
+    /// statement.
+    /// </summary>
     private const int MaxRewrites = 200;
 
     private readonly Flood _flood;
@@ -43,22 +47,22 @@ internal sealed class RowKeeper
         ScheduleRowSequencer.HeaderOf(row, _lease.Outbox), new(new(_lease.Outbox, row.Id), _holder.Term));
 
     /// <summary>
-    /// Whether a row will stay until a group or the scheduler has handled its message. The row is then the message's
-    /// second copy, so the relay need not wait for a peer's store.
+    /// Whether a row will stay in the table until a consumer group or the scheduler has handled its message. If so, the
+    /// message can be restored from the row, and the relay need not wait until a peer has stored the message too.
     /// </summary>
     public bool OutlivesMessage(FloodOutboxMessage row) => ReservedTopics.IsScheduled(row.Header)
         ? !MessageHeader.IsRemoval(row.Header) : _groups.Of(KeptRow.TopicOf(row.Header)).Any();
 
     /// <summary>
-    /// Marks published rows as kept. The call cannot be cancelled, because it must remove the marks again if the lease
-    /// has been lost meanwhile.
+    /// Marks published rows as kept, so that they stay in the table until their work is finished. The call cannot be
+    /// cancelled, because it must remove the marks again if the lease has been lost meanwhile.
     /// </summary>
     public async Task KeepAsync(OutboxTable table, FloodOutboxMessage[] rows)
     {
         await table.KeepAsync(rows, FloodOutboxMessage.UntilFinished, null, CancellationToken.None)
             .ConfigureAwait(false);
-        // Mark the rows as new again if the lease is lost. The new holder looks for kept rows only once, and may have
-        // done so before these were marked.
+        // If the lease is lost, mark the rows as new again, so that the new holder's relay publishes them. That holder
+        // looks for kept rows only when it takes over, and may have done so before these were marked.
         if (!HoldsLease)
             await table.KeepAsync(rows, FloodOutboxMessage.NoRelay, null, CancellationToken.None).ConfigureAwait(false);
         else foreach (var row in rows) _added.Enqueue(KeptRow.Of(_flood, row));
@@ -75,7 +79,10 @@ internal sealed class RowKeeper
     /// Deletes the rows whose work is finished. If nothing has changed since the previous call, it sends no SQL.
     /// </summary>
     /// <param name="table">The table.</param>
-    /// <param name="isLast">Whether the term is ending, so that no further group will start during it.</param>
+    /// <param name="isLast">
+    /// Whether this is the last sweep before the lease is released. If so, the sweep does not wait for groups that are
+    /// still starting, unless a row's topic has no group yet.
+    /// </param>
     /// <param name="cancellation">Cancels the sweep.</param>
     public async Task<KeptRowReport> SweepAsync(OutboxTable table, bool isLast, CancellationToken cancellation)
     {
@@ -87,8 +94,8 @@ internal sealed class RowKeeper
         await _groups.UpdateAsync(table, cancellation).ConfigureAwait(false);
         var firstPosition = await _log.UpdateAsync(_rows.Published, _groups.All, cancellation).ConfigureAwait(false);
         var finished = _rows.Published.Values.Where(IsDeletable).ToList();
-        // Before a deletion, read the database's groups again, because an instance of another flood may have added one.
-        // An idle sweep deletes nothing, and so skips that query.
+        // Before deleting rows, read the database's list of consumer groups again, because an instance of another flood
+        // may have added a group that still needs them. A sweep without finished messages skips that query.
         if (finished.Count > 0) await _groups.RecallAsync(table, cancellation).ConfigureAwait(false);
         foreach (var message in finished.Where(IsDeletable)) _rows.Finish(message);
         await RewriteAsync(table, cancellation).ConfigureAwait(false);
@@ -107,9 +114,9 @@ internal sealed class RowKeeper
     private bool IsFinished(KeptMessage message, long firstPosition)
     {
         var groups = _groups.Of(message.Topic);
-        // Retention keeps a message in the log for every group that needs it. If the message is now only a dead letter
-        // or postponed in some groups, the other groups therefore no longer need it. They count as finished, although
-        // retention may have deleted their completion records.
+        // Retention keeps a message in the log while any group still has to read it. If the message has left the log,
+        // and some groups hold it as a dead letter or a postponed message, the other groups must therefore be done with
+        // it. Mark those as finished, because retention may have deleted their completion records too.
         if (!message.IsInLog(firstPosition) && groups.Any(group => _groups.HasCopy(group, message.Id)))
             foreach (var group in groups.Where(group => !_groups.HasCopy(group, message.Id)))
                 message.OnFinished(group.Id);
@@ -117,8 +124,9 @@ internal sealed class RowKeeper
     }
 
     /// <summary>
-    /// Rewrites the row of a scheduled message as a plain message, once the scheduler has published it. After a loss of
-    /// the stores, a later row with the same schedule id would otherwise replace that unfinished message.
+    /// Rewrites the row of a scheduled message as a plain message, once the scheduler has published it. If the nodes'
+    /// stores were lost, the row would otherwise be restored as a scheduled message, and a later row with the same
+    /// schedule id would replace it although its work is unfinished.
     /// </summary>
     private async Task RewriteAsync(OutboxTable table, CancellationToken cancellation)
     {

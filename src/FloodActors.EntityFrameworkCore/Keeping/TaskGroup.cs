@@ -4,8 +4,9 @@ namespace FloodActors.EntityFrameworkCore;
 internal static class TaskGroup
 {
     /// <summary>
-    /// Runs the loops until one of them ends, cancels the others, and waits for them. The result is that of the loop
-    /// that has ended first, because the others only report their cancellation.
+    /// Runs the loops until one of them ends, cancels the others, and waits for them. The returned task succeeds or
+    /// fails as the first loop to end did. The other loops' exceptions are ignored, because they follow from the
+    /// cancellation.
     /// </summary>
     public static async Task RunAsync(Func<CancellationToken, Task>[] loops, CancellationToken cancellation)
     {

@@ -1,6 +1,9 @@
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Runs work on an <see cref="OutboxTable"/> of its own, so that several tasks can use the database.</summary>
+/// <summary>
+/// Opens a separate <see cref="OutboxTable"/>, with its own <c>DbContext</c>, for each caller, so that several tasks
+/// can use the database concurrently.
+/// </summary>
 internal sealed class OutboxDatabase(Func<ValueTask<OutboxTable>> open)
 {
     public ValueTask<OutboxTable> OpenAsync() => open();

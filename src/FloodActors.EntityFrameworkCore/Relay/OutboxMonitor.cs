@@ -44,7 +44,8 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
     public ForeignRowDetector? ForeignRows { get; set; }
 
     /// <summary>
-    /// The latest count of the published rows whose work is unfinished; null unless this instance holds the lease.
+    /// The latest report on the published rows whose work is unfinished. It is null unless the outbox has
+    /// <c>KeepUntilFinished</c> and this instance holds the <see cref="OutboxLease"/>.
     /// </summary>
     public KeptRowReport? KeptRows { get; set; }
 

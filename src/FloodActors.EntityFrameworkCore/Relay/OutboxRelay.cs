@@ -11,9 +11,15 @@ namespace FloodActors.EntityFrameworkCore;
 /// </remarks>
 /// <param name="flood">The flood.</param>
 /// <param name="name">The context's name.</param>
-/// <param name="sequencer">Orders the changes of the schedule.</param>
-/// <param name="foreignRows">Null if a lease keeps other floods away.</param>
-/// <param name="keeper">Takes the published rows instead of their deletion; null unless the outbox keeps rows.</param>
+/// <param name="sequencer">Orders the rows that schedule or cancel messages.</param>
+/// <param name="foreignRows">
+/// Detects rows that another flood has written. Null with <c>KeepUntilFinished</c>, where a lease in the database lets
+/// only one flood relay.
+/// </param>
+/// <param name="keeper">
+/// Keeps published rows until their work is finished. Null without <c>KeepUntilFinished</c>, in which case the relay
+/// deletes them.
+/// </param>
 /// <param name="logger">Receives the warnings.</param>
 internal sealed class OutboxRelay(
     Flood flood, string name, ScheduleRowSequencer sequencer, ForeignRowDetector? foreignRows, RowKeeper? keeper,
@@ -45,8 +51,9 @@ internal sealed class OutboxRelay(
         var (stores, logEnd) =
             await flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next)).ConfigureAwait(false);
         if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
-        // The query for another relay's rows must scan the kept rows. A cheaper query therefore checks first that such
-        // rows exist.
+        // Until _hasTakenOver is set, SelectDue also selects the rows that earlier runs of the relay have marked. With
+        // KeepUntilFinished, that query scans all rows of unfinished work, so skip it if a cheaper query finds no row
+        // of an earlier run.
         if (keeper is not null && !_hasTakenOver)
             _hasTakenOver = !await table.HasRowsOfOtherRunsAsync(_id, cancellation).ConfigureAwait(false);
         var (rows, hasMore) =

@@ -15,7 +15,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 /// <remarks>
 /// Every instance measures, so that waiting rows are also reported while no relay runs. The poll and the measurements
-/// of all instances add up to less than one query a second. An outbox that keeps its rows also reads its lease.
+/// of all instances add up to less than one query a second. With <c>KeepUntilFinished</c>, every instance also polls
+/// the <see cref="OutboxLease"/>, which lets only one flood handle the outbox's work.
 /// </remarks>
 internal sealed class OutboxService<TContext>(IServiceProvider root, string floodName, FloodOutboxOptions options)
     : IOutboxStatus
@@ -92,8 +93,9 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             _ = stopping.CancelAsync();
             // An unfinished batch is safe to repeat, so a database that does not answer gets little time.
             abandoning.CancelAfter(KeepsRows ? StopTimeoutWithLease : StopTimeout);
-            // A long job can use up the host's shutdown time. Ignore that deadline if there is a lease to release,
-            // because the next instance would otherwise wait for the lease to expire.
+            // With KeepUntilFinished, ignore the host's shutdown deadline, which a long job may already have used up.
+            // This instance still needs time to release its lease in the outbox's database, or the next instance could
+            // not relay until that lease had expired.
             using (KeepsRows ? default : deadline.Register(abandoning.Cancel)) await running.ConfigureAwait(false);
         };
     }

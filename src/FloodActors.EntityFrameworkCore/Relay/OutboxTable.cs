@@ -19,7 +19,9 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
 
     public DatabaseAddress ConnectedAddress => DatabaseAddress.Connected(application);
 
-    /// <exception cref="FloodConfigurationException">The model lacks the table.</exception>
+    /// <exception cref="FloodConfigurationException">
+    /// The application's model lacks the table of <see cref="FloodOutboxState"/>.
+    /// </exception>
     public OutboxStateTable State => field ??= new OutboxStateTable(_context);
 
     private OutboxSql Sql => field ??= new OutboxSql(_context);
@@ -94,7 +96,10 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         }
     }
 
-    /// <param name="keepsRows">Whether to leave out the rows that only wait for the end of their work.</param>
+    /// <param name="keepsRows">
+    /// Whether the outbox has <c>KeepUntilFinished</c>. If so, the count leaves out the published rows that stay in the
+    /// table only until their work is finished.
+    /// </param>
     /// <param name="cancellation">Cancels the query.</param>
     public async Task<OutboxBacklog> MeasureAsync(bool keepsRows, CancellationToken cancellation)
     {
@@ -117,8 +122,8 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     }
 
     /// <summary>
-    /// Selects the rows that are new, rejected or unreplicated, with the new ones first. The order is that of the
-    /// index, so that the database does not scan the kept rows.
+    /// Selects the rows that are new, rejected or unreplicated, with the new ones first. The order matches the table's
+    /// index, so that the database does not scan the published rows that <c>KeepUntilFinished</c> keeps in the table.
     /// </summary>
     public static IQueryable<FloodOutboxMessage> NotKept(IQueryable<FloodOutboxMessage> rows) =>
         rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay).OrderBy(row => row.KeptBy).ThenBy(row => row.Id);

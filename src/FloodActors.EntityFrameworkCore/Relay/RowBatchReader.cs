@@ -18,7 +18,10 @@ internal sealed class RowBatchReader
         OutboxTable table, Func<IQueryable<FloodOutboxMessage>, IQueryable<FloodOutboxMessage>> select,
         CancellationToken cancellation) => table.ReadAsync(all => ReadAsync(select(all), cancellation), cancellation);
 
-    /// <summary>Reads the kept rows of one topic, or of all topics, in batches and in the order of their ids.</summary>
+    /// <summary>
+    /// Reads the published rows that stay in the table until their work is finished, in batches and in the order of
+    /// their ids. A null topic selects all topics.
+    /// </summary>
     public async IAsyncEnumerable<List<FloodOutboxMessage>> ReadKeptAsync(
         OutboxTable table, string? topic, long fromId, [EnumeratorCancellation] CancellationToken cancellation)
     {

@@ -197,9 +197,9 @@ internal sealed record DeadLetterSelection(
 
     /// <summary>
     /// Returns true if the command reads a consumer group's replicated dead letters, and false if it reads a local
-    /// node's store file. The file is preferred if that node runs a member of the group, because it also has the dead
-    /// letters that are not replicated. If this process cannot see the file, as from another container of the node's
-    /// pod, the command falls back to the replicated dead letters.
+    /// node's store file. The file is preferred if that node runs a member of the group, because the file also has the
+    /// dead letters that are not replicated. If this process cannot see the file, for example because it runs in
+    /// another container of the node's pod, the command falls back to the replicated dead letters.
     /// </summary>
     private async Task<bool> IsReplicatedGroupAsync()
     {

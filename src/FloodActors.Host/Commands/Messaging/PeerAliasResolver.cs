@@ -13,9 +13,9 @@ namespace FloodActors.Host.Commands;
 internal static class PeerAliasResolver
 {
     /// <summary>
-    /// Returns the advertised address if DNS lists its IP address for the dialled name; otherwise null. Any other
-    /// advertised address is not followed. Behind a tunnel or a load balancer, the node advertises a private IP
-    /// address, which can belong to an unrelated node in this machine's network.
+    /// Returns the actor path with the IP address that the peer advertises, if the dialled DNS name resolves to that IP
+    /// address; otherwise null. The DNS check is needed because a peer behind a tunnel or a load balancer advertises a
+    /// private IP address, which can belong to an unrelated node in this machine's network.
     /// </summary>
     /// <param name="dials">The results of the node's connection attempts.</param>
     /// <param name="dialled">The actor path that has not answered.</param>
@@ -34,7 +34,7 @@ internal static class PeerAliasResolver
         }
         catch (SocketException)
         {
-            // The command times out, and its error names the advertised address.
+            // Ignore a failed lookup. The command then times out, and its error names the advertised address.
             return null;
         }
     }

@@ -23,10 +23,16 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
     /// <summary>The lines that the node will send, if any. Its log must have room for their read-ahead.</summary>
     public ReadAheadQueue? Input { get; init; }
 
-    /// <summary>The address that the node dials. It changes if the given one is a DNS name of the peer.</summary>
+    /// <summary>
+    /// The address that the node dials. If the given address has a DNS name, but the peer accepts messages only at its
+    /// IP address, the IP address replaces the name; see <see cref="PeerAliasResolver"/>.
+    /// </summary>
     public string Peer { get; private set; } = peer;
 
-    /// <summary>Why the peer is unreachable, in parentheses after a space; empty if no reason is known.</summary>
+    /// <summary>
+    /// A suffix for the timeout's error message that says why the peer is unreachable, in the form " (reason)"; empty
+    /// if no reason is known.
+    /// </summary>
     public string Diagnosis { get; private set; } = "";
 
     /// <summary>
@@ -114,7 +120,10 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
         }
     }
 
-    /// <summary>Dials <see cref="Peer"/>. Returns null if that has been replaced by the address to dial next.</summary>
+    /// <summary>
+    /// Dials <see cref="Peer"/>. Returns null if the peer must be dialled at its IP address instead of its DNS name;
+    /// <see cref="Peer"/> then holds the new address.
+    /// </summary>
     private async Task<ConnectResult?> ConnectAsync(NodeActorSystem node, CancellationToken cancellation)
     {
         using var dialling = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -133,7 +142,10 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
         }
     }
 
-    /// <summary>Waits until the dialled name proves to be an alias. Returns null if the node stops first.</summary>
+    /// <summary>
+    /// Waits until a failed connection attempt shows that the peer advertises an IP address of the dialled DNS name,
+    /// and returns the address to dial instead. Returns null if this node stops first.
+    /// </summary>
     private async Task<string?> FindAdvertisedAddressAsync(NodeActorSystem node, CancellationToken cancellation)
     {
         await foreach (var happened in node.Flood.ObserveEventsAsync(cancellation))

@@ -71,8 +71,8 @@ internal sealed class DashboardClient(Uri url)
     }
 
     /// <summary>
-    /// Handles an error response. If it is the result of a job's command that has changed nothing, the method returns
-    /// that result. For any other error, it throws.
+    /// Handles an error response. If a command such as <c>flood cancel-job</c> has changed nothing, the body has an
+    /// outcome and a reason, and the method returns it as the command's result. For any other error, the method throws.
     /// </summary>
     private async Task<JsonDocument> ReadFailureAsync(HttpResponseMessage answer)
     {

@@ -39,8 +39,8 @@ internal static class GroupsCommand
     {
         var topic = group.GetProperty("topic").GetString();
         var members = group.GetProperty("members").EnumerateArray().ToList();
-        // On a node with a member, the group's JSON field covers only that member. The list of members may not include
-        // that member yet, so both are needed.
+        // If the queried node runs a member, the group's "inFlight" field counts only that member's messages. The list
+        // of members covers the others, but may not include that member yet, so use the larger count.
         var inFlight = Math.Max(InFlightOf(group), members.Sum(InFlightOf));
         yield return topic is null
             ? $"{TitleOf(group)}: {Text(group, "state")}"

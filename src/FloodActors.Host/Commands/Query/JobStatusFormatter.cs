@@ -21,7 +21,7 @@ internal static class JobStatusFormatter
         }
     }
 
-    /// <summary>Returns a group's state with its node, time and duration.</summary>
+    /// <summary>Returns the job's state in one consumer group, with the node, the times and the duration.</summary>
     public static string SummaryOf(JsonElement group) => Text(group, "state")
         + (OptionalText(group, "node") is { } node ? $" on {node}" : "")
         + (Time(group, "startedAt") is { } start ? $" since {start}, attempt {Number(group, "attempt")}" : "")
@@ -31,7 +31,9 @@ internal static class JobStatusFormatter
             ? $", took {HumanFormat.Duration(TimeSpan.Parse(duration, CultureInfo.InvariantCulture))}" : "")
         + (group.GetProperty("isCancellationRequested").GetBoolean() ? ", cancellation requested" : "");
 
-    /// <summary>Returns a group's failed attempts, its dead letter's reason and its note, as indented lines.</summary>
+    /// <summary>
+    /// Returns the job's failed attempts, dead-letter reason and note in one consumer group, as indented lines.
+    /// </summary>
     public static IEnumerable<string> DetailsOf(JsonElement group) =>
     [
         .. group.GetProperty("failures").EnumerateArray().SelectMany(failure => Labelled(
@@ -43,8 +45,8 @@ internal static class JobStatusFormatter
     ];
 
     /// <summary>
-    /// Indents the continuation lines of a text further than any label, so that an error's text cannot imitate a line
-    /// of this command's output.
+    /// Returns the lines of a text, with the label before the first. The other lines are indented further than any
+    /// label, so that an error's text cannot imitate a line of this command's output.
     /// </summary>
     public static IEnumerable<string> Labelled(string label, string? text) =>
         (text?.Split(["\r\n", "\n"], StringSplitOptions.RemoveEmptyEntries) ?? [])
