@@ -54,8 +54,8 @@ internal sealed record NodeOptions
     public string? Hocon { get; init; }
 
     /// <summary>
-    /// Whether the node only serves one command. Such a node may run in a service's container, so it ignores the
-    /// variables that set the service's own address, such as <c>Flood__Port</c>.
+    /// Whether the node lives only for one CLI command. The command may run in a service's container and inherit its
+    /// environment, so the node ignores the variables that set that service's own address, such as <c>Flood__Port</c>.
     /// </summary>
     public bool IsTransient { get; init; }
 
@@ -138,7 +138,10 @@ internal sealed record NodeOptions
         return overrides.WithFallback(config);
     }
 
-    /// <summary>Removes the keys that only <c>AddFloodNode</c> knows.</summary>
+    /// <summary>
+    /// Returns the <c>flood</c> variables without those that only a service's <c>AddFloodNode</c> reads, such as
+    /// <c>Flood__Port</c>. See <see cref="IsTransient"/>.
+    /// </summary>
     private static IConfigurationRoot WithoutServiceKeys(IConfigurationRoot environment)
     {
         var settings = environment.GetSection("flood").GetChildren()

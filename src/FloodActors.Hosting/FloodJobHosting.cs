@@ -19,8 +19,8 @@ namespace FloodActors.Jobs;
 public static class FloodJobHosting
 {
     /// <summary>
-    /// Adds a job and its handler. The job is a consumer group with the job's name on the topic <c>flood-job.NAME</c>,
-    /// so the handler receives no other class.
+    /// Adds a job and its handler. The handler joins a consumer group with the job's name on the topic
+    /// <c>flood-job.NAME</c>. Each job has its own topic, so the handler receives no jobs of other classes.
     /// </summary>
     /// <param name="services">
     /// The services. They must include a flood with a store, and with the default <c>flood.message-id = content</c>.
@@ -85,8 +85,9 @@ public static class FloodJobHosting
         var topic = JobTopics.Of(name);
         var job = new JobRegistration(name, typeof(TJob), flood, EncodeAsync);
         services.AddJobService(flood == Flood.DefaultName ? null : flood);
-        // This registration starts no handler. It checks the flood's settings and announces the job's group, which a
-        // service that only enqueues needs too.
+        // This registration starts no handler, but a service that only enqueues needs it too. At the host's start, it
+        // checks the flood's settings, makes the job's consumer group known to this node even if no member has ever
+        // started, and lets the node answer queries about jobs.
         return services.AddSingleton(job).AddRegistration(new(typeof(JobCatalog), Topic: "", flood, topic, CheckAsync)
         {
             Kind = HandlerKind.Service, Description = job.Description,
@@ -111,8 +112,8 @@ public static class FloodJobHosting
 
     /// <summary>
     /// Registers the job services of one flood under a service key, which is null for the default flood.
-    /// <see cref="IFloodJobs"/> is transient, so that it gets its caller's scope, and can still be injected into a
-    /// singleton.
+    /// <see cref="IFloodJobs"/> is transient, so that it resolves the publish filters from its caller's scope. Unlike a
+    /// scoped service, it can also be injected into a singleton.
     /// </summary>
     internal static IServiceCollection AddJobService(this IServiceCollection services, string? key)
     {
@@ -124,7 +125,10 @@ public static class FloodJobHosting
         return services;
     }
 
-    /// <summary>Returns true if the class already has this name, and throws if either is paired differently.</summary>
+    /// <summary>
+    /// Returns true if the class is already registered under this name. Throws if the class is registered under another
+    /// name, or the name for another class.
+    /// </summary>
     private static bool IsRegistered(IServiceCollection services, string name, Type type, string flood)
     {
         var other = InstancesOf<JobRegistration>(services)

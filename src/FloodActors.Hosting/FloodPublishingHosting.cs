@@ -30,8 +30,9 @@ public static class FloodPublishingHosting
 
     /// <summary>
     /// Registers <see cref="IFloodPublisher"/> and the job services of one flood under a service key, which is null for
-    /// the default flood. The publisher is transient if there are scoped filters, and otherwise a singleton. An
-    /// application's decorator gets the same lifetime, and may keep state that must not be lost between calls.
+    /// the default flood. The publisher is transient only if there are scoped publish filters, which must come from the
+    /// caller's scope. Otherwise it is a singleton, because an application's decorator of the publisher gets the same
+    /// lifetime, and may keep state that must not be lost between calls.
     /// </summary>
     internal static IServiceCollection AddPublisher(this IServiceCollection services, string? key)
     {

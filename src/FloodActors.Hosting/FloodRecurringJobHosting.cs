@@ -16,8 +16,9 @@ namespace FloodActors.Hosting;
 public static class FloodRecurringJobHosting
 {
     /// <summary>
-    /// Adds a job that one instance runs at each occurrence of a cron expression. Each occurrence is a message of the
-    /// consumer group with the job's name, so it has retries, dead letters, the pause and filters.
+    /// Adds a job that one instance runs at each occurrence of a cron expression. Each occurrence is a message for a
+    /// consumer group with the job's name, so the job has a group's retries, dead letters and handler filters, and can
+    /// be paused.
     /// </summary>
     /// <remarks>
     /// Runs do not overlap. Of the occurrences that come due during a run, a pause or an outage, only the latest runs.

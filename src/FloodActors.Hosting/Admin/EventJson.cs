@@ -64,7 +64,10 @@ internal sealed record DeadLetterJson(
     int Attempts, object Since, long? Position, MessageJson Message, object LastFailure, string Cause, bool Retrying,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? TraceId, string? InnerError);
 
-/// <summary>The dead letters that share an error: the id that selects them, its text, and their number.</summary>
+/// <summary>
+/// A set of dead letters with the same error. <c>Label</c> is the error's text, and <c>Cause</c> is an id derived from
+/// that text, by which a request can select these dead letters.
+/// </summary>
 internal sealed record DeadLetterCauseJson(string Cause, string Label, int Count);
 
 internal sealed record RetryingJson(
@@ -82,8 +85,8 @@ internal sealed record RecurringRunJson(
     string Id, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? DueAt, JobGroupStatus Status);
 
 /// <remarks>
-/// If a command has changed nothing, <c>Reason</c> repeats the description, because every error of the HTTP API has
-/// that field.
+/// <c>Reason</c> is null unless the command has changed nothing. The HTTP API reports that case as an error, and all
+/// its errors have a <c>Reason</c> field, so the field then repeats <c>Description</c>.
 /// </remarks>
 internal sealed record JobCommandJson(
     JobCommandOutcome Outcome, string Description, string? Group, JobState? State, IReadOnlyList<string> Unconfirmed,

@@ -13,8 +13,9 @@ internal static class JobStatusView
     {
         var id = query.MessageId ?? throw new ArgumentException("\"id\" is missing. Pass the id of a message.");
         var status = await new FloodJobClient(flood).GetStatusAsync(id, cancellation).ConfigureAwait(false);
-        // The lookup has just found the message, so this call reads no log. A client needs the position to fetch an old
-        // message, because the history's search reads only a limited range.
+        // GetStatusAsync has just found the message, and the searcher remembers its position, so FindAsync does not
+        // search the log again. A client needs that position to fetch an old message from the history query, which
+        // scans only a limited part of the log per request.
         var logged = status.PublishedAt is null || flood.Settings.StorePath.Length == 0
             ? null : await JobLogSearcher.Of(flood).FindAsync(id, cancellation).ConfigureAwait(false);
         return json =>

@@ -6,7 +6,7 @@ namespace FloodActors.Hosting.Admin;
 
 /// <summary>The result of one of the <see cref="OperatorActions"/>.</summary>
 /// <param name="Write">Writes the result into an open JSON object.</param>
-/// <param name="Outcome">Selects the HTTP status. Only the commands for a job have another than the default.</param>
+/// <param name="Outcome">Selects the HTTP status. Only the actions that cancel or retry a job set it.</param>
 internal sealed record OperatorActionResult(
     Action<Utf8JsonWriter> Write, JobCommandOutcome Outcome = JobCommandOutcome.Applied);
 
@@ -83,8 +83,8 @@ internal static class OperatorActions
     }
 
     /// <summary>
-    /// Writes the result without the job's errors, because a dashboard can allow commands and still forbid reading
-    /// messages.
+    /// Describes the result of a job command, but omits the job's errors. They could reveal a message's content, and a
+    /// dashboard can allow commands while it forbids reading messages.
     /// </summary>
     private static OperatorActionResult Describe(JobCommandResult result)
     {

@@ -26,7 +26,8 @@ internal static class RecurringRunView
         };
         var (found, reached) = await HistoryView.ScanBackwardsAsync(reader, range, limit, _ => true, cancellation)
             .ConfigureAwait(false);
-        // The lookups run concurrently, because each unfinished run can wait for a member that does not answer.
+        // The status of an unfinished run is requested from the members of the job's consumer group, and a member may
+        // not answer. The lookups run concurrently, so that their waits do not add up.
         var runs = await Task.WhenAll(found.Select(DescribeAsync)).ConfigureAwait(false);
         return json =>
         {

@@ -164,8 +164,9 @@ internal static class FloodHealthChecks
     {
         foreach (var subscriber in await flood.SubscribersAsync().WaitAsync(QueryTimeout).ConfigureAwait(false))
         {
-            // Ignore the dead letters of a recurring job that has been removed from the code, or whose later run has
-            // succeeded.
+            // Skip a recurring job's subscription if this node does not run the job, for example because it was removed
+            // from the code, or if the job is no longer failing. The dead letters of its old runs are then not a
+            // problem.
             if (subscriber.Topic == RecurringJobStore.TopicOf(subscriber.Name)
                 && GroupRegistry.Find(flood, GroupDefinition.IdOf(subscriber.Topic, subscriber.Name))
                     is null or { JobStatus.IsFailing: false }) continue;

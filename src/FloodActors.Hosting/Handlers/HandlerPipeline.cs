@@ -4,7 +4,8 @@ namespace FloodActors.Hosting;
 
 /// <summary>
 /// Calls the application's handler classes, each time in a new service scope. A message passes through the filters in
-/// the order of their registration, then through the inbox, and then reaches its handler.
+/// the order of their registration, then through the <see cref="IHandlerInbox"/> that covers the handler, if there is
+/// one, and then reaches the handler.
 /// </summary>
 internal static class HandlerPipeline
 {

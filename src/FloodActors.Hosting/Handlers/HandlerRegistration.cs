@@ -1,8 +1,9 @@
 namespace FloodActors.Hosting;
 
 /// <summary>
-/// A handler class or another component that <see cref="FloodHandlerService"/> starts. A consumer's durable name is
-/// that of its group. The topic is empty unless the registration <see cref="HandlesMessages"/>.
+/// A handler class or another component that <see cref="FloodHandlerService"/> starts. For a consumer,
+/// <c>DurableName</c> is the name of its consumer group. <c>Topic</c> is empty unless <see cref="HandlesMessages"/> is
+/// true.
 /// </summary>
 internal sealed record HandlerRegistration(
     Type Handler, string Topic, string FloodName, string? DurableName,

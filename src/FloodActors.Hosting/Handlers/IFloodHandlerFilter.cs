@@ -5,7 +5,8 @@ namespace FloodActors.Hosting;
 /// created, so it can prepare the handler's scoped services, for example by selecting a tenant from a header.
 /// </summary>
 /// <remarks>
-/// If several filters are registered, the first one is outermost. An inbox works inside all filters.
+/// If several filters are registered, the first one is outermost. If the handler has an inbox, which records handled
+/// messages in the application's database to skip duplicates, the inbox runs inside all filters.
 /// </remarks>
 /// <example><code>builder.Services.AddScoped&lt;IFloodHandlerFilter, TenantFilter&gt;();</code></example>
 public interface IFloodHandlerFilter

@@ -7,8 +7,8 @@ namespace FloodActors.Hosting;
 internal interface IHandlerInbox
 {
     /// <summary>
-    /// True if the inbox wraps each handler that it covers in a transaction. If such an inbox covers a handler, the
-    /// inbox that handlers call explicitly is not used for it.
+    /// True if the inbox wraps each handler that it covers in a transaction; false if handlers call the inbox
+    /// explicitly. If inboxes of both kinds cover a handler, only the wrapping one is used.
     /// </summary>
     bool WrapsHandlers { get; }
 
@@ -21,7 +21,10 @@ internal interface IHandlerInbox
     /// <summary>True if the inbox applies to the consumer groups and durable subscriptions of a name.</summary>
     bool Covers(string flood, string name);
 
-    /// <summary>Calls the handler, unless the inbox wraps it and the message has a receipt.</summary>
+    /// <summary>
+    /// Calls the handler. An inbox that <see cref="WrapsHandlers"/> skips the call if its database has a receipt, which
+    /// is the record that this message has already been handled under <paramref name="name"/>.
+    /// </summary>
     Task HandleAsync(
         IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, CancellationToken cancellation);
 }

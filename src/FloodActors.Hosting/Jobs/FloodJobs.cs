@@ -3,7 +3,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting.Jobs;
 
-/// <summary>The jobs of one flood, as one scope uses them. The flood is resolved at the first call.</summary>
+/// <summary>
+/// Implements <see cref="IFloodJobs"/> for one flood and one service scope. The flood is not resolved until a method is
+/// called, so that injecting this service starts no node.
+/// </summary>
 /// <param name="scope">The provider that has created the service, and from which the publish filters come.</param>
 /// <param name="floodName">The name of the flood.</param>
 internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFloodJobs

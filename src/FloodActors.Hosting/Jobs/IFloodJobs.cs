@@ -3,15 +3,16 @@ using FloodActors.Hosting;
 namespace FloodActors.Jobs;
 
 /// <summary>
-/// Enqueues the jobs that <c>AddFloodJob</c> has registered, and shows and controls the jobs of any group. Like
-/// <see cref="IFloodPublisher"/>, the service runs the <see cref="IFloodPublishFilter"/> services, and resolving it
-/// starts no node. A named flood has a keyed service.
+/// Enqueues the jobs that <c>AddFloodJob</c> has registered, and inspects, cancels or retries a message of any consumer
+/// group. Like <see cref="IFloodPublisher"/>, the service runs the <see cref="IFloodPublishFilter"/> services, and
+/// resolving it starts no node. For a named flood, inject it with the flood's name as the service key.
 /// </summary>
 public interface IFloodJobs
 {
     /// <summary>
-    /// Enqueues a job, which one instance with its handler runs. Every call creates a new job. The call needs this
-    /// node's store, and waits up to two seconds for that of a linked peer.
+    /// Enqueues a job, which then runs on one of the instances that have its handler. Every call creates a new job. The
+    /// call succeeds only if this node's store has saved the job. If a peer with a store is connected, the call also
+    /// waits up to two seconds for that peer to save the job.
     /// </summary>
     /// <param name="job">The job, which is encoded now. Its class selects the topic.</param>
     /// <param name="cancellation">Cancels the wait. The job may still run.</param>
@@ -22,7 +23,7 @@ public interface IFloodJobs
     /// <exception cref="FloodDurabilityException">This node's store has not confirmed the job.</exception>
     Task<MessageId> EnqueueAsync<TJob>(TJob job, CancellationToken cancellation = default);
 
-    /// <summary>Like <see cref="EnqueueAsync"/>, but the job waits in the schedule until its due time.</summary>
+    /// <summary>Like <see cref="EnqueueAsync"/>, but the job does not run before its due time.</summary>
     /// <inheritdoc cref="EnqueueAsync"/>
     /// <param name="job">The job, which is encoded now. Its class selects the topic.</param>
     /// <param name="dueAt">The earliest time to run the job. A past time means at once.</param>

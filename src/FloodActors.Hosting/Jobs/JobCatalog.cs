@@ -9,7 +9,7 @@ internal sealed class JobCatalog(IServiceProvider root, IEnumerable<JobRegistrat
     private readonly ILookup<Type, JobRegistration> _byClass = registrations.ToLookup(job => job.Class);
 
     /// <summary>
-    /// Returns the registration of the job's own class, or else that of the type as which the caller has declared it.
+    /// Returns the registration of the job's runtime class, or else the registration of <typeparamref name="TJob"/>.
     /// </summary>
     /// <exception cref="InvalidOperationException">Neither is registered, or the flood cannot have jobs.</exception>
     public JobRegistration Find<TJob>(TJob job, Flood flood)
@@ -20,8 +20,8 @@ internal sealed class JobCatalog(IServiceProvider root, IEnumerable<JobRegistrat
         registration.ThrowIfUnsupported(flood);
         return registration;
 
-        // A named flood can also be registered under the name of its configuration section, such as "MarketData" for
-        // "market-data".
+        // A registration may name its flood by the flood's configuration section, such as "MarketData" for
+        // "market-data". If the names differ, resolve the registration's flood and compare its real name.
         bool IsInFlood(JobRegistration one) => one.FloodName == flood.Name || FloodOf(one.FloodName).Name == flood.Name;
     }
 

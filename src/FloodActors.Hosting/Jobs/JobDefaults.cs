@@ -8,7 +8,10 @@ internal static class JobDefaults
 
     public static readonly TimeSpan HandlerTimeout = TimeSpan.FromHours(1);
 
-    /// <summary>Creates a new instance, because the configuration binder writes into an existing one.</summary>
+    /// <summary>
+    /// The delays between attempts. Each read returns a new instance, because the configuration binder modifies the
+    /// instance that it finds, and would otherwise change the default for every job.
+    /// </summary>
     public static RetryBackoff Backoff => new() { Initial = TimeSpan.FromSeconds(1), Max = TimeSpan.FromMinutes(5) };
 
     public static ConsumerOptions<T> Options<T>() =>

@@ -4,7 +4,7 @@ namespace FloodActors.Hosting.Jobs;
 internal delegate ValueTask<PreparedAppend> JobEncoder(
     IServiceProvider scope, Flood flood, object job, CancellationToken cancellation);
 
-/// <summary>A job's name and class in one flood. The job's handler is registered apart, as a consumer.</summary>
+/// <summary>A job's name and class in one flood. The job's handler is registered separately, as a consumer.</summary>
 internal sealed record JobRegistration(string Name, Type Class, string FloodName, JobEncoder EncodeAsync)
 {
     public string Topic { get; } = JobTopics.Of(Name);
@@ -16,8 +16,8 @@ internal sealed record JobRegistration(string Name, Type Class, string FloodName
     public void ThrowIfUnsupported(Flood flood)
     {
         flood.ThrowIfNoStore(Description);
-        // The outbox and the schedule return a job's id before its message exists. That is possible only if the id is a
-        // hash of the content.
+        // A job that is scheduled, or enqueued through an outbox, returns its message id before the message is
+        // published. The id is known that early only if it is a hash of the content, and not a sequence number.
         flood.ThrowIfSequenceIds(Description);
         if (flood.Settings.WhyNotStored(Topic) is { } reason)
             throw new InvalidOperationException($"{Description} needs a stored topic: {reason}.");

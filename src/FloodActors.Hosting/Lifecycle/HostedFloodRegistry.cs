@@ -24,7 +24,8 @@ internal sealed class HostedFloodRegistry : Setup
         new(system => ServicesOf(system).GetService<IHostEnvironment>()?.ApplicationName);
 
     /// <summary>
-    /// Gives a flood without a store's path a temporary store, if its outbox keeps the unfinished work in the database.
+    /// Gives a temporary store to a flood that has no configured store path, if <see cref="KeepsRows"/> is true for it.
+    /// Such a flood can afford to lose its store, because its outbox's database holds the unfinished work.
     /// </summary>
     public static TemporaryStoreSetup TemporaryStores { get; } = new(KeepsRows);
 

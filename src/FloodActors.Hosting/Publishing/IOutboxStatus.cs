@@ -7,12 +7,15 @@ internal interface IOutboxStatus
 {
     string FloodName { get; }
 
-    /// <summary>Whether a row stays in the database until its work is finished.</summary>
+    /// <summary>
+    /// Whether the outbox has <c>KeepUntilFinished</c>: a message's row stays in the database until the message has
+    /// been handled, instead of only until it has been published.
+    /// </summary>
     bool KeepsRows { get; }
 
     /// <summary>
-    /// Decides whether this node may handle the outbox's messages; null unless the outbox <see cref="KeepsRows"/>.
-    /// Reading the property starts the flood.
+    /// Keeps this node from handling the outbox's messages while another flood holds the lease in the outbox's
+    /// database. Null unless <see cref="KeepsRows"/> is true. Reading the property starts the flood.
     /// </summary>
     IOutboxFence? Fence { get; }
 

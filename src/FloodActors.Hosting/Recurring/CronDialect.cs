@@ -44,7 +44,8 @@ internal static partial class CronDialect
             + $"'{JobDefinitionDto.Manual}'.";
 
     /// <summary>
-    /// Whether the expression has a <c>?</c> in a position that is a day's field in AWS, but not in Quartz.
+    /// Whether the expression has six fields, and a <c>?</c> as the third or fifth. Those are the day of the month and
+    /// the day of the week in AWS, whereas Quartz has them as the fourth and sixth.
     /// </summary>
     private static bool IsAws(string[] fields) => fields is [_, _, "?", _, _, _] or [_, _, _, _, "?", _];
 

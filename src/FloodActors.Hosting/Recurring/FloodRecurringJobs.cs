@@ -40,7 +40,10 @@ internal sealed class FloodRecurringJobs(IServiceProvider root, string floodName
     public Task<RecurringJobInfo> RemoveOverrideAsync(string name, CancellationToken cancellation = default) =>
         ChangeAsync(name, _ => null, cancellation);
 
-    /// <summary>Also refuses an ambiguous expression, because the user who typed it would not see a warning.</summary>
+    /// <summary>
+    /// Parses an override's expression, and refuses one that Quartz or AWS would read differently. An expression in the
+    /// code only logs a warning for that, but the user who types an override would not see the log.
+    /// </summary>
     private static JobDefinitionDto Parse(string name, string cron, string timeZone)
     {
         var expression = ZonedCronExpression.Parse(name, cron, timeZone);
@@ -59,9 +62,9 @@ internal sealed class FloodRecurringJobs(IServiceProvider root, string floodName
     }
 
     /// <summary>
-    /// Waits until a node that has just started has registered its own jobs and received those of its peers. That may
-    /// never happen, because the peers may be gone or a job may lack its quorum. The wait therefore has a time limit,
-    /// and happens only once.
+    /// Waits until a node that has just started has registered its own jobs and received its peers' jobs. That may
+    /// never happen, because the peers may be gone, or this node may not reach a majority of a job's <c>Quorum</c>
+    /// nodes. The wait therefore has a time limit, and is not repeated once it has ended.
     /// </summary>
     private async Task AwaitStartAsync(CancellationToken cancellation)
     {

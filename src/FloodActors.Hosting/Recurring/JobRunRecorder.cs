@@ -7,7 +7,8 @@ namespace FloodActors.Hosting.Recurring;
 
 /// <summary>
 /// Stores the latest attempt of a recurring job, which the job's status shows. Each update reads the stored record
-/// after the previous update has been written, so the updates of one member apply in the order of their calls.
+/// after the previous update has been written, so this instance's updates apply in the order in which they were
+/// requested.
 /// </summary>
 internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger logger)
 {
@@ -27,7 +28,10 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
         return run;
     }
 
-    /// <summary>Records the result of an attempt, unless the group has stopped waiting for that attempt.</summary>
+    /// <summary>
+    /// Records the result of an attempt. If the job's consumer group has stopped waiting for the handler, or has
+    /// already finished the message, the result is recorded only under the conditions below.
+    /// </summary>
     public Task EndAsync(MessageHandlerInvocation call, JobRunDto run, string result, string? error = null)
     {
         var (isAbandoned, isClosed) = (call.IsAbandoned, call.Item.IsClosed);
@@ -35,18 +39,22 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
         {
             var (isOwn, ended) = (latest?.Id == run.Id, End(run, result, error));
             if (latest is null || !(isAbandoned || isClosed)) return ended;
-            // The group accepts the success of a call that it had given up. That result must not overwrite the record
-            // of a later run.
+            // The result is late. The group still accepts a late success, so record one, unless the record already
+            // belongs to a later run. Any other late result only replaces this run's "running", and only if the group
+            // was still waiting for the handler.
             if (result == JobRunDto.Success) return isOwn ? ended : null;
             return !isAbandoned && isOwn && latest.Result == JobRunDto.Running ? ended : null;
         });
     }
 
-    /// <summary>Records a cancelled occurrence as settled, so that the job does not count as overdue.</summary>
+    /// <summary>
+    /// Records that an occurrence was cancelled. Like a success, that keeps the job from counting as overdue.
+    /// </summary>
     public void OnCancelled(MessageId id, DateTimeOffset? dueAt) => UpdateAsync(latest =>
         latest?.Id == id ? End(latest, JobRunDto.Cancellation)
-        // The cancelled occurrence has no record, because it never started. Without a due time, the message is the dead
-        // letter of an earlier run, and the record stays.
+        // The record is about another message. If the cancelled one has a due time, it never started, and gets a new
+        // record. A message that is not in memory, such as an earlier run's dead letter, has no due time, and leaves
+        // the record unchanged.
         : dueAt is { } time ? End(Create(id, time, latest), JobRunDto.Cancellation) : null);
 
     /// <summary>

@@ -6,7 +6,10 @@ namespace FloodActors.Hosting.Recurring;
 /// <summary>One step of a job's schedule.</summary>
 /// <param name="Schedule">The value to store, after the occurrence has been published.</param>
 /// <param name="Occurrence">The occurrence to publish, if any.</param>
-/// <param name="Warning">Says which occurrences are late or get no run, as the end of a sentence about the job.</param>
+/// <param name="Warning">
+/// Says which occurrences are late or are skipped; null if there is nothing to report. The text completes a log message
+/// that begins "The recurring job NAME".
+/// </param>
 internal sealed record ScheduleStep(JobScheduleDto Schedule, DateTimeOffset? Occurrence = null, string? Warning = null);
 
 /// <summary>Decides which occurrences of a recurring job are published. It has no clock, and does no IO.</summary>
@@ -40,13 +43,15 @@ internal sealed class JobSchedule
         new(job, ZonedCronExpression.Parse(job, cron, options.TimeZone, nameof(options)), options.MaxDelay, null);
 
     /// <summary>Returns this schedule with the job's stored override applied.</summary>
-    /// <exception cref="ArgumentException">This instance cannot use the override, as it lacks the zone.</exception>
+    /// <exception cref="ArgumentException">
+    /// This instance cannot use the override, for example because its machine lacks the override's time zone.
+    /// </exception>
     public JobSchedule With(JobOverrideDto? change) =>
         change == _override ? this : new(_job, _registered, _maxDelay, change);
 
     /// <summary>
-    /// Like <see cref="With"/>, but returns null instead of throwing. The job's singleton task reports an override that
-    /// cannot be used.
+    /// Like <see cref="With"/>, but returns null instead of throwing. The caller need not report an unusable override,
+    /// because <see cref="OccurrencePublisher"/> calls <see cref="With"/> and fails with that error.
     /// </summary>
     public JobSchedule? TryWith(JobOverrideDto? change)
     {
@@ -63,7 +68,8 @@ internal sealed class JobSchedule
     public DateTimeOffset NextAfter(DateTimeOffset time) => Expression.NextAfter(time);
 
     /// <summary>
-    /// Returns the due time of the occurrence after a given run. That run is no longer retried from then on.
+    /// Returns the due time of the occurrence that follows the run due at <paramref name="dueAt"/>. If that run fails,
+    /// it is retried only until the returned time.
     /// </summary>
     public DateTimeOffset SuccessorOf(DateTimeOffset dueAt) => NextAfter(Max(dueAt, _override?.Since ?? dueAt));
 
@@ -83,11 +89,12 @@ internal sealed class JobSchedule
             var start = Max(stored.Last, Min(changedAt, now));
             return new(StartAfter(start), Warning: DescribeOmission(stored, start, now));
         }
-        // While an override turns the job off, keep moving the stored time of the last occurrence forward. An instance
-        // of an earlier release ignores overrides, and would otherwise run a missed occurrence when it takes over the
-        // job.
+        // While an override turns the job off, keep moving stored.Last past the occurrences of the schedule in the
+        // code. An instance of an earlier release ignores overrides. If it took over the job, it would otherwise regard
+        // those occurrences as missed, and run the latest one.
         if (stored.Definition.IsManual && _registered.NextAfter(stored.Last) <= now) return new(StartAfter(now));
-        // The next occurrence is computed again, because the instances may have different zone data.
+        // The schedule is unchanged. Compute the next occurrence again anyway, because the instance that stored it may
+        // have different time zone data.
         var current = StartAfter(stored.Last) with
         {
             OwedSince = stored.OwedSince,
@@ -100,7 +107,9 @@ internal sealed class JobSchedule
     /// <param name="stored">The stored schedule.</param>
     /// <param name="lastRun">The job's latest attempt.</param>
     /// <param name="now">The current time.</param>
-    /// <param name="delayedUntil">The time up to which the occurrence counts as delayed; null for none.</param>
+    /// <param name="delayedUntil">
+    /// The time that is compared with the due time to decide whether to warn of a late run; null for no such warning.
+    /// </param>
     public ScheduleStep Advance(
         JobScheduleDto stored, JobRunDto? lastRun, DateTimeOffset now, DateTimeOffset? delayedUntil = null)
     {
@@ -126,22 +135,26 @@ internal sealed class JobSchedule
 
     /// <summary>
     /// Returns the time after which this schedule's occurrences begin, or null if it continues the stored schedule. An
-    /// override begins at its call, and a schedule that was changed in the code begins at the start of its instance.
+    /// override begins when it was set. A schedule that was changed in the code begins at <paramref name="startedAt"/>,
+    /// when this instance started.
     /// </summary>
     private DateTimeOffset? FindChange(JobScheduleDto stored, DateTimeOffset startedAt, DateTimeOffset now)
     {
-        // Treat the override's change as a new start even if the expression is the same as before. The job may have
-        // been turned off and on again while no instance ran.
+        // When an override has been set or removed, the schedule begins anew even if the expression equals the stored
+        // one. The job may have been turned off and on again while no instance ran, and the occurrences in between must
+        // not run.
         if (FindUnappliedOverride(stored) is { } since && since > stored.Last)
             return IsOverridden || stored.InCode == Registered ? since : Max(since, startedAt);
         if (stored.Definition == Expression.Definition) return null;
-        // A changed schedule normally begins at this instance's start. If the stored schedule is "@manual", it begins
-        // at most a minute ago instead. This instance may have run for days beside one that had turned the job off, and
-        // the occurrences of those days must not run.
+        // A changed schedule normally begins at this instance's start. If the stored schedule is "@manual", the new one
+        // begins at most a minute ago instead. This instance may have been up for days while another instance, with
+        // "@manual", was in charge of the schedule, and the occurrences of those days must not run.
         return stored.Definition.IsManual ? Max(startedAt, now - RecurringJobStatus.Grace) : startedAt;
     }
 
-    /// <summary>Returns the time of the override's latest change, unless the stored schedule includes it.</summary>
+    /// <summary>
+    /// Returns when the override was last set or removed; null if the stored schedule already reflects that change.
+    /// </summary>
     private DateTimeOffset? FindUnappliedOverride(JobScheduleDto stored) =>
         _override?.Since == stored.OverriddenAt ? null : _override?.Since;
 

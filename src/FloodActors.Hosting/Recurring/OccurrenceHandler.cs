@@ -69,8 +69,9 @@ internal sealed class OccurrenceHandler(
     private static (string Result, string? Error) Describe(MessageHandlerInvocation call, Exception error) =>
         error is RetryAfterException { CountsAsAttempt: false } ? (JobRunDto.Postponement, null)
         : call.TimedOutAt is not null ? (JobRunDto.Failure, "The handler did not finish within its HandlerTimeout.")
-        // Record the attempt as interrupted, and not as failed, because another member repeats it after a rebalance or
-        // a shutdown. If somebody has cancelled the run, OnJobCancelled replaces this result.
+        // The handler's token has fired, normally because of a rebalance or a shutdown. Another instance then repeats
+        // the attempt, so record it as interrupted, and not as failed. If somebody has cancelled the run instead,
+        // OnJobCancelled replaces this result.
         : call.IsCancelled ? (JobRunDto.Interruption, null)
         : (JobRunDto.Failure, DeadLetterReason.Describe(error));
 

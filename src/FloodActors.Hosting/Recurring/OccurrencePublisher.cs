@@ -104,15 +104,16 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
             // The last run's result precedes its completion, so it is read after the status.
             var (_, lastRun, _) = await store.ReadAsync().ConfigureAwait(false);
             var now = flood.ScheduleTime;
-            // A test advances its fake clock past the due time in one step. Do not report such a run as late.
+            // A test advances its fake clock past the due time in one step, which would make the run look late. With
+            // such a clock, measure the delay only up to the last time that a run or a pause blocked the job.
             return current.Advance(stored, lastRun, now, flood.TestClock is null ? now : blockedUntil);
         }
     }
 
     /// <summary>
-    /// Waits until this node's flood holds the outbox's lease, because only that flood may run recurring jobs. Then
-    /// adopts the schedule that the lease's previous holder has saved in the database, unless this flood's own schedule
-    /// is further on.
+    /// Waits until this node's flood holds the lease in the outbox's database, which lets only one of the floods that
+    /// share that database run recurring jobs. Then adopts the schedule that the lease's previous holder has saved in
+    /// the database, unless this flood's stored schedule has already reached the same occurrence or a later one.
     /// </summary>
     private async Task TakeOverAsync(IOutboxFence fence, RecurringJobStore store, CancellationToken cancellation)
     {

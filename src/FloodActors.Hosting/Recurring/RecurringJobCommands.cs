@@ -4,13 +4,16 @@ using FloodActors.Together.Recurring;
 
 namespace FloodActors.Hosting.Recurring;
 
-/// <summary>The changes to a recurring job that C#, the HTTP API and the CLI share. They work on any node.</summary>
+/// <summary>
+/// The commands for a recurring job that the C# API, the HTTP API and the CLI share. They also work on a node that has
+/// not registered the job.
+/// </summary>
 internal static class RecurringJobCommands
 {
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Publishes an extra occurrence, unless the job could not start that run now.</summary>
+    /// <summary>Publishes an extra occurrence that is due now. Throws if the job cannot start that run now.</summary>
     /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
     /// <exception cref="InvalidOperationException">The job cannot run now.</exception>
     public static async Task<(MessageId Id, DateTimeOffset DueAt)> TriggerAsync(
@@ -24,7 +27,8 @@ internal static class RecurringJobCommands
                 ? "has a run that is in progress or awaits a retry. 'flood jobs' shows it"
             : null;
         if (refusal is not null) throw new InvalidOperationException($"The recurring job '{name}' {refusal}.");
-        // Runs with equal due times have the same message id. A test's stopped clock gives triggers equal times.
+        // Runs with equal due times have the same message id, so the second would be dropped as a duplicate. That
+        // happens when a test's clock stands still. Add a tick to the due time until the message is new.
         for (var dueAt = job.Now; ; dueAt = dueAt.AddTicks(1))
         {
             var run = await new JobOccurrence(name, dueAt).PublishAsync(flood, cancellation).ConfigureAwait(false);
@@ -32,7 +36,10 @@ internal static class RecurringJobCommands
         }
     }
 
-    /// <summary>Writes a job's override, and waits until the job's task has applied it, or the time is up.</summary>
+    /// <summary>
+    /// Writes a job's override. If the job has a running instance, then waits until its
+    /// <see cref="OccurrencePublisher"/> has applied the override, or <see cref="ChangeTimeout"/> has passed.
+    /// </summary>
     /// <param name="flood">The flood.</param>
     /// <param name="job">The job.</param>
     /// <param name="schedule">The override; null to return to the schedule in the code.</param>
@@ -43,7 +50,8 @@ internal static class RecurringJobCommands
         if (job.Fence is { IsStandby: true } fence)
             throw new InvalidOperationException($"An override would have no effect here. {fence.Description}");
         var name = job.Group.Name;
-        // Keep the earlier time if the override is unchanged. A new time would skip an occurrence that is due now.
+        // An override carries the time at which it was set, and only later occurrences run. If the override is
+        // unchanged, keep its time, because a new time would skip an occurrence that is due now.
         if ((job.Override?.Schedule == schedule ? job.Override : new(job.Now, schedule)) is not { } change) return job;
         await new RecurringJobStore(flood, name).WriteAsync(change).WaitAsync(cancellation).ConfigureAwait(false);
         var started = Stopwatch.GetTimestamp();

@@ -112,8 +112,9 @@ internal sealed class NodeClient
     }
 
     /// <summary>
-    /// Answers a query by starting a short-lived node that connects to the address. This works for keys, because every
-    /// node replicates them all, and for a job's status, because a node without a store asks one that has the log.
+    /// Answers a query by starting a short-lived node that connects to the address. This works for keyed values,
+    /// because every node replicates them all. It also works for a job's status: the short-lived node has no store, so
+    /// it forwards that query to a peer that has one.
     /// </summary>
     private static async Task<JsonDocument> QueryByJoiningAsync(string address, string route, string silentNote)
     {

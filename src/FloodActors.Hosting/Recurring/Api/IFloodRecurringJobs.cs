@@ -24,14 +24,18 @@ public interface IFloodRecurringJobs
     Task<MessageId> TriggerAsync(string name, CancellationToken cancellation = default);
 
     /// <summary>
-    /// Replaces the schedule in a job's code, until <see cref="RemoveOverrideAsync"/> is called. The override survives
-    /// deployments. The job next runs at the first occurrence after the call.
+    /// Sets an override: a schedule that applies instead of the one in the job's code, until
+    /// <see cref="RemoveOverrideAsync"/> is called. The override survives deployments. The job next runs at the new
+    /// schedule's first occurrence after this call.
     /// </summary>
     /// <param name="name">The name of the job.</param>
     /// <param name="cron">An expression as in the job's registration.</param>
     /// <param name="timeZone">The expression's time zone; null for the one that the job's code has now.</param>
     /// <param name="cancellation">Cancels the wait. The change may still apply.</param>
-    /// <returns>The job, when it follows the change or has had 5 seconds to do so.</returns>
+    /// <returns>
+    /// The job's state once it uses the new schedule. If that takes over 5 seconds, or no instance runs the job, the
+    /// call returns anyway, and <see cref="RecurringJobInfo.IsChangePending"/> is true.
+    /// </returns>
     /// <exception cref="ArgumentException">
     /// The expression or the time zone is invalid, or the expression has another meaning in Quartz or AWS.
     /// </exception>
@@ -51,7 +55,10 @@ public interface IFloodRecurringJobs
     /// <summary>Returns a job to the schedule in its code, from the first occurrence after the call.</summary>
     /// <param name="name">The name of the job.</param>
     /// <param name="cancellation">Cancels the wait. The change may still apply.</param>
-    /// <returns>The job, when it follows the change or has had 5 seconds to do so.</returns>
+    /// <returns>
+    /// The job's state once it uses the new schedule. If that takes over 5 seconds, or no instance runs the job, the
+    /// call returns anyway, and <see cref="RecurringJobInfo.IsChangePending"/> is true.
+    /// </returns>
     /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
     /// <exception cref="FloodRejectedException">The node has rejected the change.</exception>
     /// <exception cref="TimeoutException">The change applies, but no store has confirmed it.</exception>

@@ -13,16 +13,19 @@ public sealed record RecurringJobInfo(string Name, RecurringJobSchedule Register
     public RecurringJobSchedule? Override { get; init; }
 
     /// <summary>
-    /// Whether the job does not follow the latest change of its override yet, for example because no instance runs.
+    /// Whether <see cref="Override"/> has been set, changed or removed, but the job still uses its previous schedule,
+    /// for example because no instance is running.
     /// </summary>
     public bool IsChangePending { get; init; }
 
-    /// <summary>The nodes that ignore the <see cref="Override"/>, as their FloodActors is too old.</summary>
+    /// <summary>
+    /// The nodes that ignore the <see cref="Override"/>, because they run an older release of FloodActors.
+    /// </summary>
     public IReadOnlyList<string> UnsupportedMembers { get; init; } = [];
 
     /// <summary>
-    /// The next occurrence, in UTC; null if the job is off or has no running instance. The time is in the past while
-    /// the occurrence waits for a run or a pause to end.
+    /// The next occurrence, in UTC; null if the schedule is <c>@manual</c> or the job has no running instance. The time
+    /// is in the past while the occurrence waits for the previous run or a pause to end.
     /// </summary>
     public DateTimeOffset? NextRun { get; init; }
 
@@ -35,7 +38,10 @@ public sealed record RecurringJobInfo(string Name, RecurringJobSchedule Register
     /// <summary>The operator's pause; null if there is none.</summary>
     public GroupPause? Pause { get; init; }
 
-    /// <summary>What needs an operator, as a sentence; otherwise null. It can quote the handler's exception.</summary>
+    /// <summary>
+    /// A sentence that describes a problem which needs an operator's attention; null if there is none. The sentence can
+    /// quote the handler's exception.
+    /// </summary>
     public string? Problem { get; init; }
 
     internal static RecurringJobInfo Of(RecurringJobStatus job) => new(job.Group.Name, ScheduleOf(job.Registered))
@@ -84,7 +90,8 @@ public sealed record RecurringJobRun(MessageId Id, DateTimeOffset DueAt, Recurri
 }
 
 /// <summary>
-/// The result of a recurring job's latest attempt. Unlike a <see cref="JobState"/>, it outlives the log's retention.
+/// The result of a recurring job's latest attempt. The result is stored separately from the message log, so unlike a
+/// <see cref="JobState"/> it is still available after the log has dropped the run's message.
 /// </summary>
 [JsonConverter(typeof(JsonStringEnumConverter<RecurringRunResult>))]
 public enum RecurringRunResult
