@@ -73,6 +73,8 @@ public sealed class ServiceContainerTests : LocalApplicationTestBase
         {
             Assert.EndsWith("give NAME, --topic and --node.", await ErrorOf("dead-letters", "billing"));
             Assert.Contains("bad order", await Run("dead-letters", "billing", "--topic", "orders", "--node", "shop"));
+            // A durable subscription has its dead letters only in the file, so an empty answer would be wrong.
+            Assert.Contains(Shop.File, await ErrorOf("dead-letters", "audit", "--topic", "orders", "--node", "shop"));
         }
         finally
         {

@@ -205,9 +205,10 @@ internal sealed record DeadLetterSelection(
     {
         if (Node is null || Topic is null) return false;
         var isUrl = DashboardClient.IsUrl(Node, out _);
-        if (!isUrl && (await LocalNodeFinder.FindAsync(Node)).Matching(Node)
-            .All(local => local.Store is { } file && !File.Exists(file))) return true;
-        return await FindGroupAsync() is { } group && (isUrl || !group.GetProperty("local").GetBoolean());
+        var local = isUrl ? [] : (await LocalNodeFinder.FindAsync(Node)).Matching(Node);
+        if (!isUrl && local.Count == 0) return true;
+        return await FindGroupAsync() is { } group
+            && !(local.Any(node => File.Exists(node.Store)) && group.GetProperty("local").GetBoolean());
     }
 
     private async Task<JsonElement?> FindGroupAsync()

@@ -52,8 +52,8 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
         catch (OperationCanceledException)
         {
             throw HostException.Failed(
-                $"{peer} did not acknowledge the message within {timeout.TotalSeconds:0} s. Check that a node listens "
-                    + $"there, and that the address matches its --hostname and --port exactly."
+                $"{peer} did not acknowledge the message within {timeout.TotalSeconds:0} s{transient.Diagnosis}. Check "
+                    + "that a node listens there, and that the address matches its --hostname and --port exactly."
                     + (peer.Contains("://", StringComparison.Ordinal) ? ""
                         : $" For an application, include the name of its actor system: akka.tcp://SYSTEM@{peer}."));
         }

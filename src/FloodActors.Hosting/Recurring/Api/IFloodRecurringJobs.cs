@@ -40,6 +40,9 @@ public interface IFloodRecurringJobs
     /// The expression or the time zone is invalid, or the expression has another meaning in Quartz or AWS.
     /// </exception>
     /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The outbox has <c>KeepUntilFinished</c>, and an instance without a link to this one holds its lease.
+    /// </exception>
     /// <exception cref="FloodRejectedException">The node has rejected the change.</exception>
     /// <exception cref="TimeoutException">The change applies, but no store has confirmed it.</exception>
     Task<RecurringJobInfo> OverrideAsync(
@@ -60,6 +63,9 @@ public interface IFloodRecurringJobs
     /// call returns anyway, and <see cref="RecurringJobInfo.IsChangePending"/> is true.
     /// </returns>
     /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The outbox has <c>KeepUntilFinished</c>, and an instance without a link to this one holds its lease.
+    /// </exception>
     /// <exception cref="FloodRejectedException">The node has rejected the change.</exception>
     /// <exception cref="TimeoutException">The change applies, but no store has confirmed it.</exception>
     Task<RecurringJobInfo> RemoveOverrideAsync(string name, CancellationToken cancellation = default);
