@@ -28,8 +28,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     private readonly HashSet<long> _notDue = []; // the rows that RestoreAsync has left to RescheduleAsync
 
     /// <summary>
-    /// Returns whether the flood has the message of the newest published row. The flood then probably has all earlier
-    /// messages too, because rows are published in order, and new rows need not wait for <see cref="RestoreAsync"/>.
+    /// Returns whether the flood has the message of the newest published row. Rows are published in order, so the flood
+    /// then probably has all earlier messages too. In that case, new rows need not wait for <see cref="RestoreAsync"/>.
     /// </summary>
     public async Task<bool> HasNewestAsync(CancellationToken cancellation)
     {

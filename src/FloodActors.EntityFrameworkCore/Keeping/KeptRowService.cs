@@ -53,8 +53,8 @@ internal sealed class KeptRowService
     public OutboxFence Fence { get; }
 
     /// <summary>
-    /// Whether this instance may be about to acquire the lease, or has acquired it and is still publishing the rows of
-    /// unfinished work again. The outbox is not idle during that time, although it may have no new rows.
+    /// True while this instance may be about to acquire the lease, and while it publishes the rows of unfinished work
+    /// again after acquiring the lease. The outbox is not idle during that time, although it may have no new rows.
     /// </summary>
     public bool IsTakingOver =>
         !Lease.Known.IsCompleted || (!Fence.IsExcluded && (_isRestoring || !Fence.IsWorking));

@@ -3,12 +3,13 @@ using FloodActors.Keys;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Tracks the kept rows, which stay in the outbox's table until their work is finished, so that <see cref="RowKeeper"/>
-/// can find the finished ones. To limit memory, it omits payloads, and only refers to the schedule's entry for a
-/// scheduled row. It also tracks only the oldest published rows of each topic, and reads later rows as those finish.
+/// Holds an index in memory of the outbox rows whose work is unfinished, so that <see cref="RowKeeper"/> can find the
+/// finished ones. The index has no payloads. A row whose message waits for its due time is a reference to that waiting
+/// message. A row whose message has been published is a <see cref="KeptMessage"/>. Only the oldest published rows of
+/// each topic are indexed, and later rows are read from the table as those finish.
 /// </summary>
 /// <param name="flood">The flood.</param>
-/// <param name="groups">The tracker adds each row's topic to these groups.</param>
+/// <param name="groups">Gets each row's topic, so that it looks up the consumer groups of that topic.</param>
 /// <param name="maxPerTopic">The limit on the published rows of one topic.</param>
 internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxPerTopic)
 {

@@ -153,7 +153,8 @@ internal sealed class JobSchedule
     }
 
     /// <summary>
-    /// Returns when the override was last set or removed; null if the stored schedule already reflects that change.
+    /// Returns when the override, which replaces the schedule in the code at run time, was last set or removed. Returns
+    /// null if the stored schedule already reflects that change.
     /// </summary>
     private DateTimeOffset? FindUnappliedOverride(JobScheduleDto stored) =>
         _override?.Since == stored.OverriddenAt ? null : _override?.Since;

@@ -29,7 +29,10 @@ internal readonly record struct PendingDelivery(GroupNameDto Group, DateTimeOffs
 /// </summary>
 internal interface IOutboxFence
 {
-    /// <summary>Whether this node's flood is known to hold the lease, or no instance contends for it.</summary>
+    /// <summary>
+    /// True if this node or another node of its flood is known to hold the lease. It is also true if no node at all has
+    /// tried to acquire the lease for a long time, as while the outbox's relay is paused.
+    /// </summary>
     bool IsWorking { get; }
 
     /// <summary>Whether another flood may hold the lease, as far as this node can tell.</summary>

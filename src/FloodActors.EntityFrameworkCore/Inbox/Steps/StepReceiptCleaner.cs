@@ -8,8 +8,9 @@ namespace FloodActors.EntityFrameworkCore;
 /// task could not delete them, because only the handler knows how to reach a tenant's database.
 /// </summary>
 /// <remarks>
-/// A round lasts a minute. In each round, the first step on a table deletes one batch, and so does each further step
-/// while the batches are full. A batch has hundreds of receipts and a step adds one, so the clean-up keeps up.
+/// In each minute (a round), the first step that uses a table deletes one batch of receipts. Each further step deletes
+/// another batch, until a batch is not full. A batch has hundreds of receipts, whereas a step adds one receipt, so the
+/// clean-up keeps up.
 /// </remarks>
 internal sealed class StepReceiptCleaner(
     SqliteWriterQueue writers, TimeSpan timeout, TimeProvider clock, ILogger logger)

@@ -6,10 +6,11 @@ using FloodActors.Nodes;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Routes a node's checkpoints, dead letters, mirrors (replicated copies of postponed messages) and lease votes to the
-/// member of their group, and measures the space that the dead letters and mirrors of all groups take. A value is
-/// queued in the same step in which the node accepts it. Once a sync with a peer has ended, a member therefore gets all
-/// of that sync's values by emptying its <see cref="UnreadValues"/>.
+/// Routes the groups' replicated keyed values to this node's members, of which each group has at most one. The values
+/// are checkpoints, dead letters, mirrors (replicated copies of postponed messages) and lease votes. The class also
+/// measures the space that the dead letters and mirrors of all groups take. The node's actor queues a value in the same
+/// turn in which it accepts the value. Once a sync with a peer has ended, a member therefore gets all of that sync's
+/// values by emptying its <see cref="UnreadValues"/>.
 /// </summary>
 internal sealed class GroupValueRouter
 {

@@ -63,8 +63,8 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
         if (startedAt >= FailingSince)
             Allow(IsOpen ? FirstAttemptsPerSuccess : _failing.Count * FirstAttemptsPerFailure);
         Successes++;
-        // A success resolves the earlier failures, except in a singleton task. The task's handler may return normally
-        // only because it was cancelled, so SingletonFailureTracker decides when the task works again.
+        // A success resolves the earlier failures, except in a singleton task. A cancelled task can return normally
+        // without having worked, so SingletonFailureTracker decides when the task works again.
         if (!context.Definition.IsSingleton) context.UnresolvedFailures.Resolve();
         OnIdle();
         ClearEvidence();
