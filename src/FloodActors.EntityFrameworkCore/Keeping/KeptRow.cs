@@ -19,7 +19,10 @@ internal readonly record struct RowKey(long Id, long CreatedAtUnixMs)
 /// </summary>
 internal enum KeptRowState
 {
-    /// <summary>The row has a message that has been published, in this flood or in another.</summary>
+    /// <summary>
+    /// The row's message has been published. The publisher was this flood (the linked nodes), or an unlinked or
+    /// earlier one that has used the same database.
+    /// </summary>
     Published,
 
     /// <summary>The row schedules a message, which waits for its due time.</summary>

@@ -11,8 +11,9 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="table">The table.</param>
-/// <param name="outbox">The <see cref="FloodOutboxIdentity.Value"/>.</param>
-internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbox)
+/// <param name="lease">The lease, which is confirmed before each change of the table.</param>
+/// <param name="holder">This node's holding of the lease.</param>
+internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLease lease, LeaseHolder holder)
 {
     /// <summary>One search of the log looks for this many messages.</summary>
     private const int MaxCandidates = 50_000;
@@ -75,7 +76,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             var obsolete = await flood.Invoke(node => replaced
                 .FindAll(row => row.StateIn(node).State == KeptRowState.Unapplied && row.Id is { } id
                     && !node.State.HasSeen(id))).ConfigureAwait(false);
-            if (obsolete.Count > 0) await table.DeleteAsync(RowsOf(obsolete), cancellation).ConfigureAwait(false);
+            await DeleteAsync(RowsOf(obsolete), cancellation).ConfigureAwait(false);
             candidates.AddRange(await FindUnknownAsync(kept).ConfigureAwait(false));
             if (hasMore && candidates.Count < MaxCandidates) continue;
             var lacking = await FindLackingAsync(candidates, cancellation).ConfigureAwait(false);
@@ -106,8 +107,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
                 .ConfigureAwait(false);
             // Delete a row if the relay has meanwhile applied a later row with the same schedule id, which replaces it.
             var replaced = rows.FindAll(
-                row => latest[row]?.Row is { } other && other.Outbox == outbox && other.Id > row.Id);
-            if (replaced.Count > 0) await table.DeleteAsync(replaced, cancellation).ConfigureAwait(false);
+                row => latest[row]?.Row is { } other && other.Outbox == lease.Outbox && other.Id > row.Id);
+            await DeleteAsync(replaced, cancellation).ConfigureAwait(false);
             var unknown = rows.FindAll(row => latest[row] is null);
             var results = await flood.AppendDeferredAsync(
                 unknown.Select(row => (row.Kind, headerOf(row), row.Body)), Saved.OnDisk).ConfigureAwait(false);
@@ -120,8 +121,15 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         }
     }
 
+    private async Task DeleteAsync(List<FloodOutboxMessage> rows, CancellationToken cancellation)
+    {
+        await lease.WhenHeldAsync(holder, cancellation).ConfigureAwait(false);
+        if (rows.Count > 0) await table.DeleteAsync(rows, cancellation).ConfigureAwait(false);
+    }
+
     private async Task ResetAsync(List<FloodOutboxMessage> rows, CancellationToken cancellation)
     {
+        await lease.WhenHeldAsync(holder, cancellation).ConfigureAwait(false);
         foreach (var chunk in rows.Chunk(RowBatchReader.MaxRows))
             await table.KeepAsync(chunk, FloodOutboxMessage.NoRelay, error: null, cancellation).ConfigureAwait(false);
     }
@@ -140,7 +148,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             // because the later row must win. A wrong clock can give the earlier row a higher version, and a flood that
             // regains the lease may still have that row's entry.
             KeptRowState.Void => row.Id is not null
-                && node.State.Keys.FindLatest(row.Change!)!.Row is { } other && other.Outbox == outbox
+                && node.State.Keys.FindLatest(row.Change!)!.Row is { } other && other.Outbox == lease.Outbox
                 && other.Id < row.Key.Id,
             _ => row.Id is not { } id || !node.State.HasSeen(id),
         })

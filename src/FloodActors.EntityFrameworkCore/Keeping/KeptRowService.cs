@@ -106,7 +106,7 @@ internal sealed class KeptRowService
         var table = await _database.OpenAsync().ConfigureAwait(false);
         await using var closing = table.ConfigureAwait(false);
         var keeper = new RowKeeper(_flood, Lease, holder, new(_flood, _registered), _limits);
-        var restorer = new KeptRowRestorer(_flood, table, Lease.Outbox);
+        var restorer = new KeptRowRestorer(_flood, table, Lease, holder);
         await MarkerRow.EnsureAsync(_flood, table, cancellation).ConfigureAwait(false);
         var hasNewest = await restorer.HasNewestAsync(cancellation).ConfigureAwait(false);
         if (!hasNewest) await RestoreAsync(cancellation).ConfigureAwait(false);

@@ -87,7 +87,10 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
                 continue;
             }
             groups.AddTopic(row.Topic);
-            if (waiting is null) AddPublished(row, id, isSearched);
+            // A change that this flood has not applied may not be due. Leave it out, so that the sweep does not rewrite
+            // its row as a message that is due at once.
+            if (waiting is null)
+                AddPublished(state == KeptRowState.Unapplied ? row with { Change = null } : row, id, isSearched);
             // Delete a second row of the same message. EF Core inserts a row twice if it retries a commit whose result
             // was lost.
             else if (!_scheduled.TryAdd(waiting, row.Key) && _scheduled[waiting].Id != row.Key.Id)

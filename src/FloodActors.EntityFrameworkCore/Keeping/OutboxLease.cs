@@ -30,6 +30,15 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         _view is { } view && view.Holder == holder && view.IsFresh(Environment.TickCount64);
 
     /// <summary>
+    /// Waits until a recent renewal shows that no other instance has had the lease since this holder acquired it. Call
+    /// it between reading rows and changing them, because a process that was frozen can read its successor's rows.
+    /// </summary>
+    public async Task WhenHeldAsync(LeaseHolder holder, CancellationToken cancellation)
+    {
+        while (!IsHeld(holder)) await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>
     /// Reads the lease periodically, except while this instance is acquiring or renewing it. Ends only with an
     /// exception.
     /// </summary>

@@ -98,6 +98,17 @@ internal sealed class RowKeeper
         // may have added a group that still needs them. A sweep without finished messages skips that query.
         if (finished.Count > 0) await _groups.RecallAsync(table, cancellation).ConfigureAwait(false);
         foreach (var message in finished.Where(IsDeletable)) _rows.Finish(message);
+        // Only the holder may change rows. A process that was frozen can have loaded its successor's rows, which it
+        // would misjudge, because its own flood has never had their messages.
+        if (HoldsLease) await WriteAsync(table, cancellation).ConfigureAwait(false);
+        return await _reporter.ReportAsync(_rows, _groups, firstPosition, cancellation).ConfigureAwait(false);
+
+        bool IsDeletable(KeptMessage message) => IsFinished(message, firstPosition)
+            && (hasStarted || (isLast && _groups.Of(message.Topic).Any()));
+    }
+
+    private async Task WriteAsync(OutboxTable table, CancellationToken cancellation)
+    {
         await RewriteAsync(table, cancellation).ConfigureAwait(false);
         // Delete in the order of the ids. A crash then cannot leave a scheduled message's row without the later row
         // that cancels it.
@@ -105,10 +116,6 @@ internal sealed class RowKeeper
             await table.DeleteAsync([.. chunk.Select(row => row.ToRow())], cancellation).ConfigureAwait(false);
         _rows.Finished.Clear();
         await _recurring.SaveAsync(table, cancellation).ConfigureAwait(false);
-        return await _reporter.ReportAsync(_rows, _groups, firstPosition, cancellation).ConfigureAwait(false);
-
-        bool IsDeletable(KeptMessage message) => IsFinished(message, firstPosition)
-            && (hasStarted || (isLast && _groups.Of(message.Topic).Any()));
     }
 
     private bool IsFinished(KeptMessage message, long firstPosition)

@@ -71,6 +71,40 @@ public class LeaseTests : KeptRowTest
         Assert.Equal(["a1", "a3 stays", "wanted"], WorkerOf(first).Calls.Order());
     }
 
+    [Theory]
+    [InlineData("Id\" < "), InlineData("Id\" >= ")] // the queries that restore the rows, and that load them for sweeps
+    public async Task Holder_that_freezes_before_it_reads_the_rows_changes_none_of_its_successor(string query)
+    {
+        var (isFrozen, mayRead, mayRenew) = (false, new TaskCompletionSource(), new TaskCompletionSource());
+        var (faults, changes) = (new DatabaseFaults(), new ConcurrentQueue<string>());
+        faults.Before = async command =>
+        {
+            var sql = command.CommandText.Replace('`', '"');
+            if (sql.Contains(query, StringComparison.Ordinal) && !Volatile.Read(ref isFrozen))
+            {
+                Volatile.Write(ref isFrozen, true);
+                await mayRead.Task;
+            }
+            else if (!Volatile.Read(ref isFrozen) || sql.StartsWith("SELECT", StringComparison.Ordinal)) return;
+            else if (sql.Contains(nameof(FloodOutboxState), StringComparison.Ordinal)) await mayRenew.Task;
+            else changes.Enqueue(sql);
+        };
+        await StartAsync(
+            lease: new(new(PollMs: 100, ValidityMs: 2_000, DurationMs: 900_000)),
+            configure: services => services.AddDbContext<ShopDb>(options => Use(options).AddInterceptors(faults)));
+        await Eventually.Holds(() => Volatile.Read(ref isFrozen), "the holder is about to read the rows");
+        var successor = await StartAsync(Worker.ByName, Expiring);
+        await RemindAsync(successor, "next month", NextMonth);
+        await PublishAsync(successor, "postponed");
+        await WaitForKeptAsync(2);
+
+        mayRead.SetResult();
+        await Task.Delay(TimeSpan.FromSeconds(2));
+        mayRenew.SetResult();
+
+        Assert.Empty(changes);
+    }
+
     [Fact]
     public async Task Group_that_a_later_version_adds_reads_the_history_whose_rows_are_gone()
     {

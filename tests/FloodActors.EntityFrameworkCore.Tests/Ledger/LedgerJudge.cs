@@ -11,6 +11,14 @@ internal static class LedgerJudge
     /// </summary>
     public const int MinTimelyCancellations = 12;
 
+    /// <summary>Returns a violation for each late reminder in a history that ends before their due times.</summary>
+    public static List<string> FindEarlyReminders(LedgerHistory history, TimeSpan lateReminder) =>
+    [
+        .. history.Transfers.Where(transfer => transfer.RemindAfter == lateReminder).Select(transfer => transfer.Id)
+            .Intersect(history.Reminders.Select(row => row.TransferId))
+            .Select(id => $"Transfer {id} was reminded before its due time."),
+    ];
+
     /// <summary>Returns the size of a history, and the rules that it breaks.</summary>
     /// <param name="history">The state at the end.</param>
     /// <param name="lateReminder">The delay of the reminders whose cancellations are all in time.</param>

@@ -51,12 +51,14 @@ public sealed class LedgerTests(ITestOutputHelper output) : InFolder
 
         // The late reminders become due only when every cancellation has arrived, however slow the machine is.
         await SettleAsync(deployment);
+        var early = LedgerJudge.FindEarlyReminders(await LedgerHistory.ReadAsync(deployment), lateReminder);
         Log("The clocks pass the due times of all reminders");
         foreach (var replica in deployment.Replicas) replica.Clock.SetOffset(2 * (long)lateReminder.TotalSeconds);
         await SettleAsync(deployment);
 
         var history = await LedgerHistory.ReadAsync(deployment);
         var (summary, violations) = LedgerJudge.Judge(history, lateReminder);
+        violations.AddRange(early);
         Log(summary);
         if (keepsRows && violations.Count == 0) await WaitUntilOnlyKeptAsync(deployment, history.DeadLetters.Count);
         return ($"FLOOD_LEDGER_SEED={seed}: {summary}", violations);
