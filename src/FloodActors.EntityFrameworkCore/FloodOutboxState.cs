@@ -2,8 +2,8 @@ namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
 /// A row of the state table of an outbox with <see cref="FloodOutboxOptions.KeepUntilFinished"/>. The table holds the
-/// names of consumer groups, the progress of recurring jobs, and the lease that lets only one flood handle the outbox's
-/// work. Use this entity type to rename the table.
+/// names of consumer groups, the progress of recurring jobs, and the lease that lets only one flood (a set of linked
+/// instances) handle the outbox's work. Use this entity type to rename the table.
 /// </summary>
 public class FloodOutboxState
 {

@@ -1,9 +1,11 @@
 namespace FloodActors.Together.Groups;
 
-/// <summary>A request to cancel a message that is not finished yet.</summary>
+/// <summary>A request to cancel an unfinished message.</summary>
 /// <param name="Position">The position of the request in this node's log.</param>
 /// <param name="ReadAt">When this member read the request.</param>
-/// <param name="IgnoredBy">The other member whose call ignores the request, if any.</param>
+/// <param name="IgnoredBy">
+/// Another member, on which the handler keeps running although its cancellation token has fired; otherwise null.
+/// </param>
 internal readonly record struct OpenCancellation(long Position, long ReadAt, ulong? IgnoredBy = null);
 
 /// <summary>Serves the requests to cancel a message.</summary>

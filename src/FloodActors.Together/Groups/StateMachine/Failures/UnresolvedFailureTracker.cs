@@ -21,7 +21,8 @@ internal sealed class UnresolvedFailureTracker(PendingWorkQueues queues)
     public void OnFailure(MessageId id) => _failed.Add(id);
 
     /// <summary>
-    /// Forgets a failed message that has been postponed on any member, because its handler no longer fails.
+    /// Forgets a failed message whose handler, on any member, has since asked for a delay with
+    /// <c>RetryAfterException</c>. That is a deliberate result, and so shows that the handler works again.
     /// </summary>
     public void OnPostponed(MessageId id) => _failed.Remove(id);
 
