@@ -80,7 +80,9 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLeas
             candidates.AddRange(await FindUnknownAsync(kept).ConfigureAwait(false));
             if (hasMore && candidates.Count < MaxCandidates) continue;
             var lacking = await FindLackingAsync(candidates, cancellation).ConfigureAwait(false);
-            var soon = flood.ScheduleTicks + DueSoon.Ticks;
+            // A running relay may apply a row's cancellation at any moment, and would then take the row, if it were
+            // marked as new, for one that has committed after its cancellation. Reschedule all such rows instead.
+            var soon = isRelayWaiting ? flood.ScheduleTicks + DueSoon.Ticks : 0;
             _notDue.UnionWith(lacking.Where(row => row.DueTicks > soon).Select(row => row.Key.Id));
             await ResetAsync(RowsOf(lacking.Where(row => row.DueTicks <= soon)), cancellation).ConfigureAwait(false);
             restored += lacking.Count;
@@ -105,13 +107,13 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLeas
             var latest = await flood.Invoke(node => rows.ToDictionary(
                 row => row, row => node.State.Keys.FindLatest(ScheduleChange.TryDecode(row.Header, row.Body)!)))
                 .ConfigureAwait(false);
+            var unknown = rows.FindAll(row => latest[row] is null);
+            var results = await flood.AppendDeferredAsync(
+                unknown.Select(row => (row.Kind, headerOf(row), row.Body)), Saved.OnDisk).ConfigureAwait(false);
             // Delete a row if the relay has meanwhile applied a later row with the same schedule id, which replaces it.
             var replaced = rows.FindAll(
                 row => latest[row]?.Row is { } other && other.Outbox == lease.Outbox && other.Id > row.Id);
             await DeleteAsync(replaced, cancellation).ConfigureAwait(false);
-            var unknown = rows.FindAll(row => latest[row] is null);
-            var results = await flood.AppendDeferredAsync(
-                unknown.Select(row => (row.Kind, headerOf(row), row.Body)), Saved.OnDisk).ConfigureAwait(false);
             // Mark the remaining rows as new, so that the relay handles them. For each of them, either the schedule has
             // another version of the message, and the relay chooses between the two, or the node has not accepted the
             // message, and the relay tries again and reports any rejection.
@@ -123,15 +125,18 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLeas
 
     private async Task DeleteAsync(List<FloodOutboxMessage> rows, CancellationToken cancellation)
     {
+        if (rows.Count == 0) return;
         await lease.WhenHeldAsync(holder, cancellation).ConfigureAwait(false);
-        if (rows.Count > 0) await table.DeleteAsync(rows, cancellation).ConfigureAwait(false);
+        await table.DeleteAsync(rows, cancellation).ConfigureAwait(false);
     }
 
     private async Task ResetAsync(List<FloodOutboxMessage> rows, CancellationToken cancellation)
     {
-        await lease.WhenHeldAsync(holder, cancellation).ConfigureAwait(false);
         foreach (var chunk in rows.Chunk(RowBatchReader.MaxRows))
+        {
+            await lease.WhenHeldAsync(holder, cancellation).ConfigureAwait(false);
             await table.KeepAsync(chunk, FloodOutboxMessage.NoRelay, error: null, cancellation).ConfigureAwait(false);
+        }
     }
 
     private static List<FloodOutboxMessage> RowsOf(IEnumerable<KeptRow> rows) =>

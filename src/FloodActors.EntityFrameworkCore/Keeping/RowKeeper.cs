@@ -59,6 +59,8 @@ internal sealed class RowKeeper
     /// </summary>
     public async Task KeepAsync(OutboxTable table, FloodOutboxMessage[] rows)
     {
+        // Without the lease, leave the rows to its holder, which publishes them again.
+        if (!HoldsLease) return;
         await table.KeepAsync(rows, FloodOutboxMessage.UntilFinished, null, CancellationToken.None)
             .ConfigureAwait(false);
         // If the lease is lost, mark the rows as new again, so that the new holder's relay publishes them. That holder
@@ -101,6 +103,7 @@ internal sealed class RowKeeper
         // Only the holder may change rows. A process that was frozen can have loaded its successor's rows, which it
         // would misjudge, because its own flood has never had their messages.
         if (HoldsLease) await WriteAsync(table, cancellation).ConfigureAwait(false);
+        else if (isLast && _rows.Finished.Count > 0) throw new TimeoutException("The lease has not been renewed.");
         return await _reporter.ReportAsync(_rows, _groups, firstPosition, cancellation).ConfigureAwait(false);
 
         bool IsDeletable(KeptMessage message) => IsFinished(message, firstPosition)
@@ -139,6 +142,7 @@ internal sealed class RowKeeper
     {
         foreach (var message in _rows.Published.Values.Where(one => one.Change is not null).Take(MaxRewrites))
         {
+            if (!HoldsLease) return;
             var (row, (kind, header, body)) =
                 (message.Row.ToRow(), ScheduledMessage.TryDecode(message.Change!.Body.Span)!.Value);
             await table.TryRewriteAsync(row, kind, header, body, cancellation).ConfigureAwait(false);

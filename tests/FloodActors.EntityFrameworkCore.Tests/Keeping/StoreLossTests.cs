@@ -89,6 +89,30 @@ public class StoreLossTests : KeptRowTest
     }
 
     [Fact]
+    public async Task Reminder_that_is_restored_beside_the_relay_is_not_marked_as_new_even_if_it_is_due_soon()
+    {
+        string[] sameStore = [$"Store:Path={Folder}/lasting.db"];
+        var first = await StartAsync(Worker.ByName, settings: sameStore);
+        await SweepAsync(first, kept: 0);
+        await first.InScopeAsync(async (db, outbox) =>
+        {
+            await outbox.ScheduleAsync(Topic, "lacking", DateTimeOffset.UtcNow);
+            db.Outbox.Local.Single().KeptBy = FloodOutboxMessage.UntilFinished; // as if a lost store had its message
+            await db.SaveChangesAsync();
+        });
+        await PublishAsync(first, "postponed");
+        await WaitForKeptAsync(2);
+        await first.DisposeAsync();
+
+        // The relay would take a new row for one that has committed late, and let it win against its cancellation.
+        var updates = new DatabaseFaults { FailingText = "SET \"KeptBy\"" };
+        var second = await StartAsync(Worker.ByName, settings: sameStore, configure: services => services
+            .AddDbContext<ShopDb>(options => Use(options).AddInterceptors(updates)));
+        await Eventually.Holds(() => updates.Count > 0 || WorkerOf(second).Calls.Contains("lacking"), "it is restored");
+        Assert.Equal(0, updates.Count);
+    }
+
+    [Fact]
     public async Task Dead_letter_of_a_reminder_returns_although_its_id_has_been_scheduled_again()
     {
         var first = await StartAsync(Worker.ByName);
