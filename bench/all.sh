@@ -109,6 +109,9 @@ measure() {
       -p:PublishReadyToRun=true -p:BuildProjectReferences=false -p:RunAnalyzers=false >&2 || return
     # The CLI's JIT settings: no dynamic PGO, and recompilation after 1,000 calls. The variable is hexadecimal.
     local -x DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=3E8
+  elif [[ $section == kept-rows ]]; then
+    # On two cores, three replicas would spend minutes recompiling hot methods, which hides the option's cost.
+    local -x DOTNET_TieredCompilation=0
   fi
   # shellcheck disable=SC2086 # The arguments are a list of words.
   run_program "$folder/$project.dll" $arguments || status=1
