@@ -1,3 +1,4 @@
+using FloodActors.Together.Groups;
 using FloodActors.Together.Recurring;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -220,7 +221,7 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
             // Until this run's first record arrives, the node still lists the previous round's success.
             await Eventually.HoldsAsync(
                 async () => (await RecurringJobStatus.FindAsync(FloodOf(worker), Name, default)).LastRun is { } run
-                    && run.Id == Calls.Last().Id && run.Result == JobRunDto.Success,
+                    && run.Id == Calls.Last().Message.Id && run.Result == JobRunDto.Success,
                 "the run succeeds");
         }
     }
