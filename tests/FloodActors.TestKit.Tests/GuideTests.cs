@@ -159,8 +159,9 @@ public sealed partial class GuideTests : FloodActors.TestKit.Tests.LongTimeoutTe
     [InlineData("internals/simulator.md")]
     public void Every_code_block_of_the_documentation_page_appears_in_this_file_or_a_sample(string path)
     {
-        var source = Squeezed(File.ReadAllText(Repository.ThisFile()) + File.ReadAllText(
-            Repository.PathOf("samples/JobService.Tests/JobTests.cs")));
+        var source = Squeezed(File.ReadAllText(Repository.ThisFile())
+            + File.ReadAllText(Repository.PathOf("samples/JobService.Tests/JobTests.cs"))
+            + File.ReadAllText(Repository.PathOf("samples/JobService.Tests/OrderTests.cs")));
         var page = File.ReadAllText(Repository.PathOf($"docs/{path}"));
         var blocks = CodeBlock().Matches(page).Select(match => match.Groups[1].Value).ToList();
         Assert.NotEmpty(blocks);
