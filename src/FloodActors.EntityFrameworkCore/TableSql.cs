@@ -75,6 +75,8 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
     public string HintedUpdate(string set) =>
         string.Format(CultureInfo.InvariantCulture, Dialect.KeyHint!.Update, Name, Alias, set);
 
+    public string Column(string property) => _sql.DelimitIdentifier(entity.GetProperty(property).GetColumnName());
+
     public string HintedColumn(string property) => $"{Alias}.{Column(property)}";
 
     /// <summary>Returns an <c>INSERT</c> from its <c>INTO</c> on. The added properties get default values.</summary>
@@ -122,6 +124,4 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
     private static string DefaultLiteralOf(IProperty property) => property.GetRelationalTypeMapping()
         .GenerateSqlLiteral(property.ClrType == typeof(string) ? ""
             : property.ClrType == typeof(byte[]) ? Array.Empty<byte>() : property.Sentinel);
-
-    private string Column(string property) => _sql.DelimitIdentifier(entity.GetProperty(property).GetColumnName());
 }

@@ -53,6 +53,15 @@ public sealed class SqlServerTests : OutboxTest
         await MatchesAsync(@"COUNT_BIG.*MIN\(.* GROUP BY \[\w+\].\[Key\]$", table.MeasureAsync(false, default));
         await MatchesAsync(@"^SELECT .* FROM \[FloodOutboxIdentity\]", table.GetIdentityAsync(default));
 
+        table.Token = FencingToken.Create();
+        const string Fenced =
+            @"\) AND \(SELECT \[Version\] FROM \[FloodOutboxState\] WHERE \[Name\] = @\w+\) BETWEEN @\w+ AND @\w+$";
+        await MatchesAsync(Fenced, table.DeleteAsync(batch, default));
+        await MatchesAsync(Fenced, table.KeepAsync(batch, 1, "error", default));
+        await MatchesAsync(
+            @"WHERE EXISTS \( SELECT 1 FROM \[FloodOutboxState\]",
+            table.TryRewriteAsync(batch[0], default, [], [], default));
+
         static async Task MatchesAsync(string pattern, Task call)
         {
             var statement = await CaptureAsync(call);

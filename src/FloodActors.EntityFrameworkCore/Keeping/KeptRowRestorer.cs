@@ -11,9 +11,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="table">The table.</param>
-/// <param name="lease">The lease, which is confirmed before each change of the table.</param>
-/// <param name="holder">This node's holding of the lease.</param>
-internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLease lease, LeaseHolder holder)
+/// <param name="outbox">The <see cref="FloodOutboxIdentity.Value"/>.</param>
+internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbox)
 {
     /// <summary>One search of the log looks for this many messages.</summary>
     private const int MaxCandidates = 50_000;
@@ -26,7 +25,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLeas
 
     private readonly RowBatchReader _reader = new();
     private readonly KeptMessageLogReader _log = new(flood);
-    private readonly HashSet<long> _notDue = []; // the rows that RestoreAsync has left to RescheduleAsync
+    private readonly HashSet<long> _toReschedule = []; // the rows that RestoreAsync has left to RescheduleAsync
 
     /// <summary>
     /// Returns whether the flood has the message of the newest published row. Rows are published in order, so the flood
@@ -46,7 +45,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLeas
 
     /// <summary>
     /// Reads all rows, from the newest, and restores those whose messages the flood lacks. Returns their number,
-    /// including the rows that are not due and are left to <see cref="RescheduleAsync"/>.
+    /// including the rows that are left to <see cref="RescheduleAsync"/>.
     /// </summary>
     /// <param name="isRelayWaiting">
     /// Whether the relay starts only after this call. If so, the call may also delete an unpublished row that a later
@@ -80,11 +79,14 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLeas
             candidates.AddRange(await FindUnknownAsync(kept).ConfigureAwait(false));
             if (hasMore && candidates.Count < MaxCandidates) continue;
             var lacking = await FindLackingAsync(candidates, cancellation).ConfigureAwait(false);
-            // A running relay may apply a row's cancellation at any moment, and would then take the row, if it were
-            // marked as new, for one that has committed after its cancellation. Reschedule all such rows instead.
-            var soon = isRelayWaiting ? flood.ScheduleTicks + DueSoon.Ticks : 0;
-            _notDue.UnionWith(lacking.Where(row => row.DueTicks > soon).Select(row => row.Key.Id));
-            await ResetAsync(RowsOf(lacking.Where(row => row.DueTicks <= soon)), cancellation).ConfigureAwait(false);
+            var soon = flood.ScheduleTicks + DueSoon.Ticks;
+            // While the relay runs, it may apply a later row with the same schedule id at any moment. If an earlier
+            // row were then marked as new, the relay would conclude that it had committed last, and would let it win.
+            // Leave every row that schedules or cancels a message to RescheduleAsync, which takes turns with the relay.
+            var byIsRescheduled = lacking.ToLookup(
+                row => isRelayWaiting ? row.DueTicks > soon : row.DueTicks > 0 || row.Id is null);
+            _toReschedule.UnionWith(byIsRescheduled[true].Select(row => row.Key.Id));
+            await ResetAsync(RowsOf(byIsRescheduled[false]), cancellation).ConfigureAwait(false);
             restored += lacking.Count;
             candidates.Clear();
         }
@@ -92,51 +94,53 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLeas
     }
 
     /// <summary>
-    /// Puts the messages that are not due back into the schedule, while the relay runs. Their rows are not marked as
-    /// new, because the relay would then have to publish next month's reminders before any new job.
+    /// Updates the schedule from the rows that <see cref="RestoreAsync"/> has left, while the relay runs. The rows
+    /// are not marked as new, because the relay would then have to publish next month's reminders before any new job.
     /// </summary>
-    /// <param name="headerOf">Returns the header with which the relay would publish a row.</param>
+    /// <param name="keeper">The running relay's keeper.</param>
     /// <param name="cancellation">Cancels the pass. The next holder of the lease repeats it.</param>
-    public async Task RescheduleAsync(Func<FloodOutboxMessage, byte[]> headerOf, CancellationToken cancellation)
+    public async Task RescheduleAsync(RowKeeper keeper, CancellationToken cancellation)
     {
-        if (_notDue.Count == 0) return;
-        await foreach (var rows in _reader.ReadKeptAsync(table, topic: null, _notDue.Min(), cancellation)
+        if (_toReschedule.Count == 0) return;
+        await foreach (var rows in _reader.ReadKeptAsync(table, topic: null, _toReschedule.Min(), cancellation)
             .ConfigureAwait(false))
         {
-            rows.RemoveAll(row => !_notDue.Remove(row.Id) || !ReservedTopics.IsScheduled(row.Header));
-            var latest = await flood.Invoke(node => rows.ToDictionary(
-                row => row, row => node.State.Keys.FindLatest(ScheduleChange.TryDecode(row.Header, row.Body)!)))
+            var hasMore = await keeper.InTurnAsync(() => RescheduleBatchAsync(rows, keeper, cancellation), cancellation)
                 .ConfigureAwait(false);
-            var unknown = rows.FindAll(row => latest[row] is null);
-            var results = await flood.AppendDeferredAsync(
-                unknown.Select(row => (row.Kind, headerOf(row), row.Body)), Saved.OnDisk).ConfigureAwait(false);
-            // Delete a row if the relay has meanwhile applied a later row with the same schedule id, which replaces it.
-            var replaced = rows.FindAll(
-                row => latest[row]?.Row is { } other && other.Outbox == lease.Outbox && other.Id > row.Id);
-            await DeleteAsync(replaced, cancellation).ConfigureAwait(false);
-            // Mark the remaining rows as new, so that the relay handles them. For each of them, either the schedule has
-            // another version of the message, and the relay chooses between the two, or the node has not accepted the
-            // message, and the relay tries again and reports any rejection.
-            var applied = unknown.Zip(results).Where(pair => pair.Second is Appended).Select(pair => pair.First);
-            await ResetAsync([.. rows.Except(replaced).Except(applied)], cancellation).ConfigureAwait(false);
-            if (_notDue.Count == 0) break;
+            if (!hasMore) break;
         }
     }
 
-    private async Task DeleteAsync(List<FloodOutboxMessage> rows, CancellationToken cancellation)
+    /// <summary>Returns true if further rows remain to be rescheduled.</summary>
+    private async Task<bool> RescheduleBatchAsync(
+        List<FloodOutboxMessage> rows, RowKeeper keeper, CancellationToken cancellation)
     {
-        if (rows.Count == 0) return;
-        await lease.WhenHeldAsync(holder, cancellation).ConfigureAwait(false);
-        await table.DeleteAsync(rows, cancellation).ConfigureAwait(false);
+        rows.RemoveAll(row => !_toReschedule.Remove(row.Id) || !ReservedTopics.IsScheduled(row.Header));
+        var latest = await flood.Invoke(node => rows.ToDictionary(
+            row => row, row => node.State.Keys.FindLatest(ScheduleChange.TryDecode(row.Header, row.Body)!)))
+            .ConfigureAwait(false);
+        var unknown = rows.FindAll(row => latest[row] is null);
+        var results = await flood.AppendDeferredAsync(
+            unknown.Select(row => (row.Kind, keeper.HeaderOf(row), row.Body)), Saved.OnDisk).ConfigureAwait(false);
+        // Delete a row if the relay has meanwhile applied a later row with the same schedule id, which replaces it.
+        var replaced = rows.FindAll(
+            row => latest[row]?.Row is { } other && other.Outbox == outbox && other.Id > row.Id);
+        await DeleteAsync(replaced, cancellation).ConfigureAwait(false);
+        // Mark the remaining rows as new, so that the relay handles them. For each of them, either the schedule has
+        // another version of the message, and the relay chooses between the two, or the node has not accepted the
+        // message, and the relay tries again and reports any rejection.
+        var applied = unknown.Zip(results).Where(pair => pair.Second is Appended).Select(pair => pair.First);
+        await ResetAsync([.. rows.Except(replaced).Except(applied)], cancellation).ConfigureAwait(false);
+        return _toReschedule.Count > 0;
     }
+
+    private Task DeleteAsync(List<FloodOutboxMessage> rows, CancellationToken cancellation) =>
+        rows.Count == 0 ? Task.CompletedTask : table.DeleteAsync(rows, cancellation);
 
     private async Task ResetAsync(List<FloodOutboxMessage> rows, CancellationToken cancellation)
     {
         foreach (var chunk in rows.Chunk(RowBatchReader.MaxRows))
-        {
-            await lease.WhenHeldAsync(holder, cancellation).ConfigureAwait(false);
             await table.KeepAsync(chunk, FloodOutboxMessage.NoRelay, error: null, cancellation).ConfigureAwait(false);
-        }
     }
 
     private static List<FloodOutboxMessage> RowsOf(IEnumerable<KeptRow> rows) =>
@@ -153,7 +157,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, OutboxLeas
             // because the later row must win. A wrong clock can give the earlier row a higher version, and a flood that
             // regains the lease may still have that row's entry.
             KeptRowState.Void => row.Id is not null
-                && node.State.Keys.FindLatest(row.Change!)!.Row is { } other && other.Outbox == lease.Outbox
+                && node.State.Keys.FindLatest(row.Change!)!.Row is { } other && other.Outbox == outbox
                 && other.Id < row.Key.Id,
             _ => row.Id is not { } id || !node.State.HasSeen(id),
         })

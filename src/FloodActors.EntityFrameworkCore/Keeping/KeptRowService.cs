@@ -89,7 +89,7 @@ internal sealed class KeptRowService
             while (true)
             {
                 _isRestoring = true;
-                await Lease.HoldAsync((holder, term) => RunTermAsync(holder, relay, term), cancellation)
+                await Lease.HoldAsync((holder, token, term) => RunTermAsync(holder, token, relay, term), cancellation)
                     .ConfigureAwait(false);
             }
         }
@@ -100,13 +100,15 @@ internal sealed class KeptRowService
     }
 
     private async Task RunTermAsync(
-        LeaseHolder holder, Func<RowKeeper, CancellationToken, Task> relay, CancellationToken cancellation)
+        LeaseHolder holder, FencingToken fencing, Func<RowKeeper, CancellationToken, Task> relay,
+        CancellationToken cancellation)
     {
         using var unsampled = OutboxTable.StartUnsampledActivity();
         var table = await _database.OpenAsync().ConfigureAwait(false);
         await using var closing = table.ConfigureAwait(false);
-        var keeper = new RowKeeper(_flood, Lease, holder, new(_flood, _registered), _limits);
-        var restorer = new KeptRowRestorer(_flood, table, Lease, holder);
+        table.Token = fencing;
+        using var keeper = new RowKeeper(_flood, Lease, holder, fencing, new(_flood, _registered), _limits);
+        var restorer = new KeptRowRestorer(_flood, table, Lease.Outbox);
         await MarkerRow.EnsureAsync(_flood, table, cancellation).ConfigureAwait(false);
         var hasNewest = await restorer.HasNewestAsync(cancellation).ConfigureAwait(false);
         if (!hasNewest) await RestoreAsync(cancellation).ConfigureAwait(false);
@@ -121,7 +123,7 @@ internal sealed class KeptRowService
         async Task KeepAsync(CancellationToken token)
         {
             if (hasNewest) await RestoreAsync(token).ConfigureAwait(false);
-            await restorer.RescheduleAsync(keeper.HeaderOf, token).ConfigureAwait(false);
+            await restorer.RescheduleAsync(keeper, token).ConfigureAwait(false);
             _isRestoring = false;
             await keeper.LoadAsync(table, token).ConfigureAwait(false);
             await SweepAsync(keeper, table, token).ConfigureAwait(false);

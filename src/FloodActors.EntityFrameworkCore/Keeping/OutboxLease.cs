@@ -10,7 +10,7 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTiming timing, string name, ILogger logger)
 {
-    private const string RowName = "lease";
+    public const string RowName = "lease";
 
     private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
@@ -30,15 +30,6 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         _view is { } view && view.Holder == holder && view.IsFresh(Environment.TickCount64);
 
     /// <summary>
-    /// Waits until a recent renewal shows that no other instance has had the lease since this holder acquired it. Call
-    /// it between reading rows and changing them, because a process that was frozen can read its successor's rows.
-    /// </summary>
-    public async Task WhenHeldAsync(LeaseHolder holder, CancellationToken cancellation)
-    {
-        while (!IsHeld(holder)) await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false);
-    }
-
-    /// <summary>
     /// Reads the lease periodically, except while this instance is acquiring or renewing it. Ends only with an
     /// exception.
     /// </summary>
@@ -51,15 +42,18 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
     /// <summary>Waits for the lease, and runs some work for as long as the lease can be renewed.</summary>
     /// <param name="work">Runs until its token is cancelled. The lease is released after the work has ended.</param>
     /// <param name="cancellation">Ends the wait or the work.</param>
-    public async Task HoldAsync(Func<LeaseHolder, CancellationToken, Task> work, CancellationToken cancellation)
+    public async Task HoldAsync(
+        Func<LeaseHolder, FencingToken, CancellationToken, Task> work, CancellationToken cancellation)
     {
         _isContending = true;
         try
         {
-            var holder = await AcquireAsync(cancellation).ConfigureAwait(false);
+            var token = FencingToken.Create();
+            var holder = await AcquireAsync(token, cancellation).ConfigureAwait(false);
             try
             {
-                await TaskGroup.RunAsync([term => work(holder, term), term => RenewAsync(holder, term)], cancellation)
+                await TaskGroup.RunAsync(
+                    [term => work(holder, token, term), term => RenewAsync(holder, term)], cancellation)
                     .ConfigureAwait(false);
             }
             finally
@@ -73,7 +67,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         }
     }
 
-    private async Task<LeaseHolder> AcquireAsync(CancellationToken cancellation)
+    private async Task<LeaseHolder> AcquireAsync(FencingToken token, CancellationToken cancellation)
     {
         var incarnation = await flood.Invoke(node => node.State.Self.Incarnation).ConfigureAwait(false);
         for (LeaseHolder? awaited = null; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))
@@ -86,7 +80,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
             {
                 if (view.Holder != awaited) logger.LeaseAwaited(NameOf(awaited = view.Holder), name);
             }
-            else if (await TryWriteAsync(view.Row.Version, self, cancellation).ConfigureAwait(false))
+            else if (await TryWriteAsync(view, self, token.FirstVersion, cancellation).ConfigureAwait(false))
             {
                 logger.LeaseAcquired(name);
                 return self;
@@ -101,7 +95,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         // renewal has written.
         do await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false);
         while (_view is { } view && view.Holder == holder
-            && await TryWriteAsync(view.Row.Version, holder, CancellationToken.None).ConfigureAwait(false));
+            && await TryWriteAsync(view, holder, view.Row.Version + 1, CancellationToken.None).ConfigureAwait(false));
         logger.LeaseLost(name);
         await ReadAsync(cancellation).ConfigureAwait(false);
     }
@@ -111,7 +105,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         try
         {
             if (_view is { } view && view.Holder == holder)
-                await TryWriteAsync(view.Row.Version, holder: null, CancellationToken.None).ConfigureAwait(false);
+                await TryWriteAsync(view, holder: null, next: null, CancellationToken.None).ConfigureAwait(false);
         }
         // The provider may throw any exception. Only log it, because the caller is in a finally block, where it would
         // replace the exception that ended the work.
@@ -134,11 +128,13 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         lock (_gate) return _view?.ReadAt >= started ? _view : Observe(row, isInThisFlood, started);
     }
 
-    private async Task<bool> TryWriteAsync(long? expected, LeaseHolder? holder, CancellationToken cancellation)
+    private async Task<bool> TryWriteAsync(
+        LeaseView expected, LeaseHolder? holder, long? next, CancellationToken cancellation)
     {
         var started = Environment.TickCount64;
         var version = await QueryAsync(
-            state => state.TryWriteAsync(RowName, expected, holder!, OutboxStateJson.Default.LeaseHolder, cancellation),
+            state => state.TryWriteAsync(
+                RowName, expected.Row.Version, holder!, OutboxStateJson.Default.LeaseHolder, cancellation, next),
             cancellation).ConfigureAwait(false);
         if (version is not null) Observe(new(holder, version), isInThisFlood: holder is not null, started);
         return version is not null;

@@ -36,11 +36,14 @@ internal sealed class OutboxStateTable(DbContext context)
         }
     }
 
-    /// <summary>Returns the row's new version, or null if the row no longer has the expected one.</summary>
+    /// <summary>
+    /// Returns the row's new version, or null if the row no longer has the expected one. The new version is random
+    /// unless <c>next</c> specifies it.
+    /// </summary>
     public async Task<long?> TryWriteAsync<T>(
-        string name, long? expected, T value, JsonTypeInfo<T> type, CancellationToken cancellation)
+        string name, long? expected, T value, JsonTypeInfo<T> type, CancellationToken cancellation, long? next = null)
     {
-        var (json, version) = (JsonSerializer.Serialize(value, type), Random.Shared.NextInt64());
+        var (json, version) = (JsonSerializer.Serialize(value, type), next ?? Random.Shared.NextInt64());
         if (expected is { } old)
         {
             var count = await context.Set<FloodOutboxState>().IgnoreQueryFilters()

@@ -8,7 +8,7 @@ namespace FloodActors.EntityFrameworkCore;
 /// lives for as long as this instance holds the <see cref="OutboxLease"/>, which lets only one flood handle the
 /// outbox's work. The relay may call the keeper while a sweep runs. See docs/internals/kept-rows.md.
 /// </summary>
-internal sealed class RowKeeper
+internal sealed class RowKeeper : IDisposable
 {
     /// <summary>
     /// The most rows that <see cref="RewriteAsync"/> changes in one sweep, because each row takes its own SQL
@@ -25,19 +25,41 @@ internal sealed class RowKeeper
     private readonly KeptRowReporter _reporter;
     private readonly RecurringProgressSaver _recurring;
     private readonly ConcurrentQueue<KeptRow> _added = new();
+    private readonly SemaphoreSlim _turn = new(1);
     private readonly int _maxUnswept;
 
-    public RowKeeper(Flood flood, OutboxLease lease, LeaseHolder holder, AwaitedGroups groups, KeptRowLimits limits)
+    public RowKeeper(
+        Flood flood, OutboxLease lease, LeaseHolder holder, FencingToken token, AwaitedGroups groups,
+        KeptRowLimits limits)
     {
+        Token = token;
         (_flood, _lease, _holder, _groups, _maxUnswept) = (flood, lease, holder, groups, limits.MaxUnsweptRows);
         _rows = new KeptRowTracker(flood, groups, limits.MaxRowsPerTopic);
         (_log, _reporter, _recurring) = (new(flood), new(flood), new(flood));
     }
 
-    /// <summary>Whether the relay may publish another batch. Otherwise new rows wait in the table.</summary>
-    public bool AcceptsRows => HoldsLease && _added.Count < _maxUnswept;
+    public FencingToken Token { get; }
 
-    private bool HoldsLease => _lease.IsHeld(_holder);
+    /// <summary>Whether the relay may publish another batch. Otherwise new rows wait in the table.</summary>
+    public bool AcceptsRows => _lease.IsHeld(_holder) && _added.Count < _maxUnswept;
+
+    /// <summary>
+    /// Runs one batch of the relay or of <see cref="KeptRowRestorer.RescheduleAsync"/>, and no other batch meanwhile.
+    /// Both look up a reminder in the schedule, and then change it. If they overlapped, the restorer could put back a
+    /// reminder that the relay has just cancelled.
+    /// </summary>
+    public async Task<bool> InTurnAsync(Func<Task<bool>> batch, CancellationToken cancellation)
+    {
+        await _turn.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            return await batch().ConfigureAwait(false);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
 
     /// <summary>
     /// Returns the header with which a row is published. The header names the row, so that <see cref="OutboxFence"/>
@@ -55,19 +77,13 @@ internal sealed class RowKeeper
 
     /// <summary>
     /// Marks published rows as kept, so that they stay in the table until their work is finished. The call cannot be
-    /// cancelled, because it must remove the marks again if the lease has been lost meanwhile.
+    /// cancelled, because the next holder of the lease would publish unmarked rows a second time.
     /// </summary>
     public async Task KeepAsync(OutboxTable table, FloodOutboxMessage[] rows)
     {
-        // Without the lease, leave the rows to its holder, which publishes them again.
-        if (!HoldsLease) return;
         await table.KeepAsync(rows, FloodOutboxMessage.UntilFinished, null, CancellationToken.None)
             .ConfigureAwait(false);
-        // If the lease is lost, mark the rows as new again, so that the new holder's relay publishes them. That holder
-        // looks for kept rows only when it takes over, and may have done so before these were marked.
-        if (!HoldsLease)
-            await table.KeepAsync(rows, FloodOutboxMessage.NoRelay, null, CancellationToken.None).ConfigureAwait(false);
-        else foreach (var row in rows) _added.Enqueue(KeptRow.Of(_flood, row));
+        foreach (var row in rows) _added.Enqueue(KeptRow.Of(_flood, row));
     }
 
     /// <summary>Reads the rows that earlier holders of the lease have kept. Call it before the first sweep.</summary>
@@ -100,15 +116,14 @@ internal sealed class RowKeeper
         // may have added a group that still needs them. A sweep without finished messages skips that query.
         if (finished.Count > 0) await _groups.RecallAsync(table, cancellation).ConfigureAwait(false);
         foreach (var message in finished.Where(IsDeletable)) _rows.Finish(message);
-        // Only the holder may change rows. A process that was frozen can have loaded its successor's rows, which it
-        // would misjudge, because its own flood has never had their messages.
-        if (HoldsLease) await WriteAsync(table, cancellation).ConfigureAwait(false);
-        else if (isLast && _rows.Finished.Count > 0) throw new TimeoutException("The lease has not been renewed.");
+        await WriteAsync(table, cancellation).ConfigureAwait(false);
         return await _reporter.ReportAsync(_rows, _groups, firstPosition, cancellation).ConfigureAwait(false);
 
         bool IsDeletable(KeptMessage message) => IsFinished(message, firstPosition)
             && (hasStarted || (isLast && _groups.Of(message.Topic).Any()));
     }
+
+    public void Dispose() => _turn.Dispose();
 
     private async Task WriteAsync(OutboxTable table, CancellationToken cancellation)
     {
@@ -142,7 +157,6 @@ internal sealed class RowKeeper
     {
         foreach (var message in _rows.Published.Values.Where(one => one.Change is not null).Take(MaxRewrites))
         {
-            if (!HoldsLease) return;
             var (row, (kind, header, body)) =
                 (message.Row.ToRow(), ScheduledMessage.TryDecode(message.Change!.Body.Span)!.Value);
             await table.TryRewriteAsync(row, kind, header, body, cancellation).ConfigureAwait(false);

@@ -261,15 +261,19 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     {
         var table = await _database.OpenAsync().ConfigureAwait(false);
         await using var closing = table.ConfigureAwait(false);
+        table.Token = keeper?.Token;
         var relay = new OutboxRelay(
             Flood, Name, new ScheduleRowSequencer(Flood, identity), _monitor.ForeignRows, keeper, Logger);
         while (true)
         {
             using var unsampled = OutboxTable.StartUnsampledActivity();
             var hasMore = keeper?.AcceptsRows != false
-                && await relay.RelayAsync(table, cancellation).ConfigureAwait(false);
+                && await (keeper?.InTurnAsync(RelayBatchAsync, cancellation) ?? RelayBatchAsync())
+                    .ConfigureAwait(false);
             _monitor.OnSuccess();
             if (!hasMore) await Waker.WaitAsync(PollInterval, cancellation).ConfigureAwait(false);
         }
+
+        Task<bool> RelayBatchAsync() => relay.RelayAsync(table, cancellation);
     }
 }

@@ -39,28 +39,31 @@ internal sealed class OutboxSql(DbContext context)
         ],
         cancellation);
 
-    public Task DeleteAsync(IEnumerable<FloodOutboxMessage> rows, CancellationToken cancellation) =>
-        ExecuteAsync(_messages.HintedDelete, [], rows, cancellation);
+    public Task DeleteAsync(IEnumerable<FloodOutboxMessage> rows, FencingToken? token, CancellationToken cancellation)
+        => ExecuteAsync(_messages.HintedDelete, [], rows, token, cancellation);
 
     public Task KeepAsync(
-        IEnumerable<FloodOutboxMessage> rows, long relay, string? error, CancellationToken cancellation)
+        IEnumerable<FloodOutboxMessage> rows, long relay, string? error, FencingToken? token,
+        CancellationToken cancellation)
     {
         var set = $"SET {_messages.HintedColumn(nameof(FloodOutboxMessage.KeptBy))} = {{0}}, "
             + $"{_messages.HintedColumn(nameof(FloodOutboxMessage.Error))} = {(error is null ? "NULL" : "{1}")}";
         List<object> arguments = [_messages.Stored(nameof(FloodOutboxMessage.KeptBy), relay)];
         if (error is not null) arguments.Add(_messages.Stored(nameof(FloodOutboxMessage.Error), error));
-        return ExecuteAsync(_messages.HintedUpdate(set), arguments, rows, cancellation);
+        return ExecuteAsync(_messages.HintedUpdate(set), arguments, rows, token, cancellation);
     }
 
     /// <summary>Runs a statement for the rows, which it selects like <see cref="OutboxTable.Matching"/>.</summary>
     private async Task ExecuteAsync(
-        string statement, List<object> arguments, IEnumerable<FloodOutboxMessage> rows, CancellationToken cancellation)
+        string statement, List<object> arguments, IEnumerable<FloodOutboxMessage> rows, FencingToken? token,
+        CancellationToken cancellation)
     {
+        var fence = token is null ? "" : $" AND {LeaseCondition(token, arguments)}";
         foreach (var chunk in rows.Chunk(TableSql.MaxListLength))
         {
             List<object> parameters = [.. arguments];
             var whole = $"{statement} WHERE {In(nameof(FloodOutboxMessage.Id), row => row.Id)} "
-                + $"AND {In(nameof(FloodOutboxMessage.CreatedAtUnixMs), row => row.CreatedAtUnixMs)}";
+                + $"AND {In(nameof(FloodOutboxMessage.CreatedAtUnixMs), row => row.CreatedAtUnixMs)}{fence}";
             await context.Database.ExecuteSqlRawAsync(whole, parameters, cancellation).ConfigureAwait(false);
 
             string In(string property, Func<FloodOutboxMessage, object> read)
@@ -70,6 +73,22 @@ internal sealed class OutboxSql(DbContext context)
                 var placeholders = Enumerable.Range(first, parameters.Count - first).Select(index => $"{{{index}}}");
                 return $"{_messages.HintedColumn(property)} IN ({string.Join(", ", placeholders)})";
             }
+        }
+    }
+
+    /// <summary>Returns the SQL condition that a token is still valid, and adds its values to the arguments.</summary>
+    private string LeaseCondition(FencingToken token, List<object> arguments)
+    {
+        const string Name = nameof(FloodOutboxState.Name), Version = nameof(FloodOutboxState.Version);
+        var state = new TableSql(context, context.Set<FloodOutboxState>().EntityType);
+        return $"(SELECT {state.Column(Version)} FROM {state.Name} "
+            + $"WHERE {state.Column(Name)} = {Add(Name, OutboxLease.RowName)}) "
+            + $"BETWEEN {Add(Version, token.FirstVersion)} AND {Add(Version, token.LastVersion)}";
+
+        string Add(string property, object value)
+        {
+            arguments.Add(state.Stored(property, value));
+            return $"{{{arguments.Count - 1}}}";
         }
     }
 }

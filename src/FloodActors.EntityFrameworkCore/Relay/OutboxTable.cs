@@ -24,10 +24,25 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     /// </exception>
     public OutboxStateTable State => field ??= new OutboxStateTable(_context);
 
+    /// <summary>
+    /// If this is set, an update or a deletion changes no row once the lease has been released or taken over.
+    /// </summary>
+    public FencingToken? Token { get; set; }
+
     private OutboxSql Sql => field ??= new OutboxSql(_context);
 
     /// <summary>The rows, for an update or a deletion. A query must use <see cref="ReadAsync"/>.</summary>
-    private IQueryable<FloodOutboxMessage> Rows => _context.Set<FloodOutboxMessage>().IgnoreQueryFilters();
+    private IQueryable<FloodOutboxMessage> Rows
+    {
+        get
+        {
+            var rows = _context.Set<FloodOutboxMessage>().IgnoreQueryFilters();
+            if (Token is not { FirstVersion: var first, LastVersion: var last }) return rows;
+            var state = _context.Set<FloodOutboxState>();
+            return rows.Where(_ => state.Any(
+                lease => lease.Name == OutboxLease.RowName && lease.Version >= first && lease.Version <= last));
+        }
+    }
 
     /// <summary>
     /// Starts an activity that is not sampled. A parent-based sampler, which is OpenTelemetry's default, then drops the
@@ -141,7 +156,8 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         Sql.InsertAsync(row, cancellation);
 
     public Task DeleteAsync(IReadOnlyList<FloodOutboxMessage> rows, CancellationToken cancellation) =>
-        Sql.NeedsIndexHint ? Sql.DeleteAsync(rows, cancellation) : Matching(rows).ExecuteDeleteAsync(cancellation);
+        Sql.NeedsIndexHint ? Sql.DeleteAsync(rows, Token, cancellation)
+            : Matching(rows).ExecuteDeleteAsync(cancellation);
 
     /// <summary>Marks rows with a run of the relay, and with as much of an error as the database can store.</summary>
     public async Task KeepAsync(
@@ -162,7 +178,7 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         {
             // The round trip replaces what the encoding lacks, such as half of a surrogate pair.
             var text = cut is null ? null : encoding.GetString(encoding.GetBytes(cut));
-            return Sql.NeedsIndexHint ? Sql.KeepAsync(rows, relay, text, cancellation)
+            return Sql.NeedsIndexHint ? Sql.KeepAsync(rows, relay, text, Token, cancellation)
                 : Matching(rows).ExecuteUpdateAsync(
                     set => set.SetProperty(row => row.KeptBy, relay).SetProperty(row => row.Error, text), cancellation);
         }

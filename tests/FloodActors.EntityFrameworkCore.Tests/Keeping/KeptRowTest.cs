@@ -14,6 +14,9 @@ public abstract class KeptRowTest : OutboxTest
 {
     protected const string Topic = "work";
 
+    /// <summary>A part of the statement that marks rows as kept or as new, in every dialect.</summary>
+    protected const string Marking = "\"Error\" = ";
+
     private static readonly LeaseTiming Timing = new(PollMs: 100, ValidityMs: 2_000, DurationMs: 3_000);
 
     protected static DateTimeOffset NextMonth { get; } = DateTimeOffset.UtcNow.AddDays(30);
@@ -35,6 +38,16 @@ public abstract class KeptRowTest : OutboxTest
 
     protected static Task CancelAsync(Instance instance, string id) =>
         instance.SaveAsync(outbox => outbox.CancelScheduledAsync(Topic, id));
+
+    /// <summary>Commits one row with a mark. A row that is marked as kept stands for one whose store is lost.</summary>
+    protected static Task InsertAsync(
+        Instance instance, Func<IFloodOutbox, Task> write, long keptBy = FloodOutboxMessage.UntilFinished) =>
+        instance.InScopeAsync(async (db, outbox) =>
+        {
+            await write(outbox);
+            db.Outbox.Local.Single().KeptBy = keptBy;
+            await db.SaveChangesAsync();
+        });
 
     protected static Task WaitForCallsAsync(Instance instance, params string[] values) => Eventually.Holds(
         () => !values.Except(WorkerOf(instance).Calls).Any(), $"the worker gets {string.Join(", ", values)}");
@@ -73,6 +86,9 @@ public abstract class KeptRowTest : OutboxTest
             keepsRows: keepsRows);
         return await instance.StartAsync();
     }
+
+    protected Action<IServiceCollection> Intercepting(DatabaseFaults faults) =>
+        services => services.AddDbContext<ShopDb>(options => Use(options).AddInterceptors(faults));
 
     /// <summary>Waits until the table has this many rows besides the marker, and all of them are published.</summary>
     protected Task WaitForKeptAsync(int count) => Eventually.HoldsAsync(

@@ -75,34 +75,35 @@ public class LeaseTests : KeptRowTest
     [InlineData("Id\" < "), InlineData("Id\" >= ")] // the queries that restore the rows, and that load them for sweeps
     public async Task Holder_that_freezes_before_it_reads_the_rows_changes_none_of_its_successor(string query)
     {
-        var (isFrozen, mayRead, mayRenew) = (false, new TaskCompletionSource(), new TaskCompletionSource());
-        var (faults, changes) = (new DatabaseFaults(), new ConcurrentQueue<string>());
-        faults.Before = async command =>
-        {
-            var sql = command.CommandText.Replace('`', '"');
-            if (sql.Contains(query, StringComparison.Ordinal) && !Volatile.Read(ref isFrozen))
-            {
-                Volatile.Write(ref isFrozen, true);
-                await mayRead.Task;
-            }
-            else if (!Volatile.Read(ref isFrozen) || sql.StartsWith("SELECT", StringComparison.Ordinal)) return;
-            else if (sql.Contains(nameof(FloodOutboxState), StringComparison.Ordinal)) await mayRenew.Task;
-            else changes.Enqueue(sql);
-        };
-        await StartAsync(
-            lease: new(new(PollMs: 100, ValidityMs: 2_000, DurationMs: 900_000)),
-            configure: services => services.AddDbContext<ShopDb>(options => Use(options).AddInterceptors(faults)));
-        await Eventually.Holds(() => Volatile.Read(ref isFrozen), "the holder is about to read the rows");
+        var freezer = await StartFrozenAsync(query);
         var successor = await StartAsync(Worker.ByName, Expiring);
+        await WaitUntilWorkingAsync(successor);
         await RemindAsync(successor, "next month", NextMonth);
         await PublishAsync(successor, "postponed");
         await WaitForKeptAsync(2);
 
-        mayRead.SetResult();
-        await Task.Delay(TimeSpan.FromSeconds(2));
-        mayRenew.SetResult();
+        Assert.Equal(0, await freezer.ThawAsync(Task.Delay(TimeSpan.FromSeconds(2))));
+    }
 
-        Assert.Empty(changes);
+    [Theory]
+    [InlineData(FloodOutboxMessage.NoRelay), InlineData(FloodOutboxMessage.UntilFinished)] // the relay; the restorer
+    public async Task Holder_that_freezes_just_before_it_marks_a_row_does_not_change_its_successors_row(long keptBy)
+    {
+        await InsertAsync(Build(keepsRows: true), outbox => outbox.PublishAsync(Topic, "postponed"), keptBy);
+        var freezer = await StartFrozenAsync(Marking);
+        await WaitForCallsAsync(await StartAsync(Worker.ByName, Expiring), "postponed");
+        await WaitForKeptAsync(1);
+
+        Assert.Equal(0, await freezer.ThawAsync(freezer.FirstChange));
+    }
+
+    [Fact]
+    public async Task Holder_that_thaws_before_a_takeover_still_changes_its_rows()
+    {
+        await PublishAsync(Build(keepsRows: true), "postponed");
+        var freezer = await StartFrozenAsync(Marking);
+
+        Assert.Equal(1, await freezer.ThawAsync(freezer.FirstChange));
     }
 
     [Fact]
@@ -268,6 +269,14 @@ public class LeaseTests : KeptRowTest
 
     private static ConcurrentQueue<DateTimeOffset> RunsOf(Instance instance) =>
         instance.Services.GetRequiredService<Nightly>().Runs;
+
+    private async Task<DatabaseFreezer> StartFrozenAsync(string statement)
+    {
+        var freezer = new DatabaseFreezer(statement);
+        await StartAsync(Worker.ByName, configure: Intercepting(freezer.Faults));
+        await Eventually.Holds(() => freezer.IsFrozen, "the holder is about to send the statement");
+        return freezer;
+    }
 
     private Task<Instance> StartWithJobAsync(WallClock clock, LeaseTimingChoice? lease = null) => StartAsync(
         lease: lease, settings: ["Isolated=true"],

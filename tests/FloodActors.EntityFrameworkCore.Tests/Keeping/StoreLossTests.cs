@@ -94,12 +94,7 @@ public class StoreLossTests : KeptRowTest
         string[] sameStore = [$"Store:Path={Folder}/lasting.db"];
         var first = await StartAsync(Worker.ByName, settings: sameStore);
         await SweepAsync(first, kept: 0);
-        await first.InScopeAsync(async (db, outbox) =>
-        {
-            await outbox.ScheduleAsync(Topic, "lacking", DateTimeOffset.UtcNow);
-            db.Outbox.Local.Single().KeptBy = FloodOutboxMessage.UntilFinished; // as if a lost store had its message
-            await db.SaveChangesAsync();
-        });
+        await InsertAsync(first, outbox => outbox.ScheduleAsync(Topic, "lacking", DateTimeOffset.UtcNow));
         await PublishAsync(first, "postponed");
         await WaitForKeptAsync(2);
         await first.DisposeAsync();
@@ -110,6 +105,69 @@ public class StoreLossTests : KeptRowTest
             .AddDbContext<ShopDb>(options => Use(options).AddInterceptors(updates)));
         await Eventually.Holds(() => updates.Count > 0 || WorkerOf(second).Calls.Contains("lacking"), "it is restored");
         Assert.Equal(0, updates.Count);
+    }
+
+    [Fact]
+    public async Task Reminder_that_is_cancelled_during_its_restore_stays_cancelled()
+    {
+        string[] sameStore = [$"Store:Path={Folder}/lasting.db"];
+        var first = await StartAsync(settings: sameStore);
+        await RemindAsync(first, "earlier", NextMonth, id: "one");
+        await WaitForKeptAsync(1);
+        await InsertAsync(first, outbox => outbox.ScheduleAsync(Topic, "later", NextMonth, new() { Id = "one" }));
+        await first.DisposeAsync();
+
+        // The schedule has the earlier version, so the restorer marks the later row as new.
+        var freezer = new DatabaseFreezer(Marking);
+        var second = await StartAsync(settings: sameStore, configure: Intercepting(freezer.Faults));
+        await Eventually.Holds(() => freezer.IsFrozen, "the restorer is about to mark the row");
+        await CancelAsync(second, "one");
+        await Task.WhenAny(freezer.FirstChange, Task.Delay(TimeSpan.FromSeconds(1)));
+        await freezer.ThawAsync(Task.CompletedTask);
+
+        await second.WhenIdleAsync();
+        Assert.Empty(await second.Flood.GetScheduledAsync());
+        await WaitForKeptAsync(0);
+    }
+
+    [Fact]
+    public async Task Cancellation_that_is_restored_beside_the_relay_does_not_cancel_a_later_reminder()
+    {
+        string[] sameStore = [$"Store:Path={Folder}/lasting.db"];
+        var first = await StartAsync(Worker.ByName, settings: sameStore);
+        await SweepAsync(first, kept: 0);
+        await InsertAsync(first, outbox => outbox.CancelScheduledAsync(Topic, "one"));
+        await PublishAsync(first, "postponed");
+        await WaitForKeptAsync(2);
+        await first.DisposeAsync();
+
+        // Hold the restorer after it has found the cancellation, whether it then marks the row or reads it again.
+        var freezer = new DatabaseFreezer(Marking, "Id\" >= ");
+        var second = await StartAsync(Worker.ByName, settings: sameStore, configure: Intercepting(freezer.Faults));
+        await Eventually.Holds(() => freezer.IsFrozen, "the restorer has found the cancellation");
+        await RemindAsync(second, "one", NextMonth);
+        await WaitForKeptAsync(3);
+        await freezer.ThawAsync(Task.CompletedTask);
+
+        await second.WhenIdleAsync();
+        Assert.Single(await second.Flood.GetScheduledAsync());
+        await WaitForKeptAsync(2);
+    }
+
+    [Fact]
+    public async Task Kept_reminder_that_the_flood_has_not_applied_is_not_rewritten_as_a_message_that_is_due()
+    {
+        var freezer = new DatabaseFreezer("Id\" >= ");
+        var holder = await StartAsync(configure: Intercepting(freezer.Faults));
+        await Eventually.Holds(() => freezer.IsFrozen, "the restorer has ended, and the first sweep has not begun");
+        await InsertAsync(holder, outbox => outbox.ScheduleAsync(Topic, "next month", NextMonth));
+        await freezer.ThawAsync(Task.CompletedTask);
+        await SweepAsync(holder, kept: 1);
+        await holder.DisposeAsync();
+
+        var successor = await StartAsync();
+        await successor.WhenIdleAsync();
+        Assert.Single(await successor.Flood.GetScheduledAsync());
     }
 
     [Fact]

@@ -59,6 +59,9 @@ public sealed class DatabaseFaults : DbCommandInterceptor
     /// <summary>Runs before each asynchronous statement, which it can count or delay.</summary>
     public Func<DbCommand, Task> Before { get; set; } = _ => Task.CompletedTask;
 
+    /// <summary>Runs after each asynchronous update or deletion, with the number of rows that it has changed.</summary>
+    public Action<DbCommand, int> AfterChange { get; set; } = (_, _) => { };
+
     public override async ValueTask<InterceptionResult<DbDataReader>> ReaderExecutingAsync(
         DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result,
         CancellationToken cancellationToken = default)
@@ -73,6 +76,14 @@ public sealed class DatabaseFaults : DbCommandInterceptor
     {
         await Before(command);
         return result;
+    }
+
+    public override ValueTask<int> NonQueryExecutedAsync(
+        DbCommand command, CommandExecutedEventData eventData, int result,
+        CancellationToken cancellationToken = default)
+    {
+        AfterChange(command, result);
+        return new(result);
     }
 
     public override DbCommand CommandInitialized(CommandEndEventData eventData, DbCommand result)
