@@ -3,13 +3,15 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Jobs;
 
-/// <summary>Lists the consumer groups of the flood, for lookups that are too frequent to parse every checkpoint.
+/// <summary>
+/// Caches the list of the flood's consumer groups. The list comes from the checkpoints (progress records) that the
+/// groups' members write, and parsing all of those for each lookup of a job would be too slow.
 /// </summary>
 internal sealed class GroupCatalog(Flood flood)
 {
     /// <summary>
-    /// How long the cached list of groups is used before the groups' checkpoints are read again. A busy group writes
-    /// about one checkpoint a second.
+    /// How long the cached list of groups and their progress is used before the checkpoints are read again. The list is
+    /// then rarely far behind, because even a busy group writes only about one checkpoint a second.
     /// </summary>
     private const long MaxAgeMs = 250;
 
@@ -18,20 +20,23 @@ internal sealed class GroupCatalog(Flood flood)
 
     public static GroupCatalog Of(Flood flood) => flood.StateOf(static flood => new GroupCatalog(flood));
 
-    /// <summary>Adds the group of a job, which exists even if no member has ever started.</summary>
+    /// <summary>
+    /// Adds the consumer group of the job type that <c>AddFloodJob</c> registers under <paramref name="name"/>. The
+    /// catalog then lists that group even if none of its members has ever started and written a checkpoint.
+    /// </summary>
     public void DeclareJob(string name) => _declared[(JobTopics.Of(name), name)] = true;
 
     public async Task<IEnumerable<(string Topic, string Group)>> AllAsync() =>
         GroupsIn(await ReadAsync(MaxAgeMs).ConfigureAwait(false)).Where(key => key.Topic is not null).Distinct()
             .Select(key => (key.Topic!, key.Group));
 
-    /// <summary>Returns a topic's groups by name, with their progress.</summary>
+    /// <summary>Returns the progress of each consumer group of a topic, keyed by the group's name.</summary>
     public async Task<Dictionary<string, GroupProgress>> GroupsOfAsync(string topic)
     {
         var groups = GroupsOf(await ReadAsync(MaxAgeMs).ConfigureAwait(false));
         if (groups.Count == 0) groups = GroupsOf(await ReadAsync(maxAgeMs: 0).ConfigureAwait(false));
-        // A job's topic contains the name of its group, so even a node that has not registered the job knows that
-        // group.
+        // The topic of a job that AddFloodJob registers is named "flood-job.NAME", and its consumer group is named
+        // NAME. The group can therefore be derived from the topic, even on a node that has not registered the job.
         if (groups.Count == 0 && JobTopics.NameIn(topic) is { } job) groups[job] = new();
         return groups;
 

@@ -8,13 +8,16 @@ using FloodActors.Together.Presence;
 namespace FloodActors.Together.Jobs;
 
 /// <summary>
-/// Cancels a job or ends its delay, on a node that need not run a member of the job's consumer group. The command
-/// appends a request to the log, which the group's members read and carry out. It then polls the job's status to report
-/// what has happened.
+/// Cancels a job, or ends its wait for a retry. The command works on any node, even one that runs no member of the
+/// job's consumer group, because it only appends a request to the replicated log. The group's members read that request
+/// and carry it out. The command then polls the job's status to report what has happened.
 /// </summary>
 internal sealed class JobCommand(Flood flood, MessageId id, string? group, CancellationToken cancellation)
 {
-    /// <summary>The time limit for the initial sync, and again for the members' confirmations.</summary>
+    /// <summary>
+    /// The time limit for each of two waits: for this node to catch up with its peers after its start, and for the
+    /// group's members to confirm the request.
+    /// </summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>
@@ -24,8 +27,8 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
     private static readonly TimeSpan HandlerTimeout = TimeSpan.FromSeconds(1);
 
     /// <summary>
-    /// How long the command keeps looking for an unknown job, which may just have been committed to an outbox and not
-    /// have reached the log yet.
+    /// How long the command keeps looking for a job that it cannot find. The application may just have committed the
+    /// job to a database outbox, from which the job is published to the log a moment later.
     /// </summary>
     private static readonly TimeSpan ArrivalTimeout = TimeSpan.FromSeconds(1);
 
@@ -42,13 +45,15 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
     public async Task<JobCommandResult> CancelAsync()
     {
         const string Risk = "still run the job";
-        // Store the request without first waiting for all members' answers. If a member has just died, its successor
-        // would start the job during that wait.
+        // Look the job up without asking the group's members for its state, so that the cancellation is stored at once.
+        // A member that has just died would not answer, and the member that takes over its work could start the job
+        // while the lookup waits for that answer.
         if (await FindAsync(skipsMembers: true).ConfigureAwait(false) is not { } before) return NotFound();
         if (before is { HasEnded: true } or { State: JobState.DeadLettered }) return Unchanged(before);
         var (topic, isScheduled) = (Topic, _found.Status.DueAt is not null);
-        // A scheduled job is removed from the schedule below. Append the request for such a job too, because the
-        // scheduler may be publishing it at this moment, and only the request would then stop it.
+        // A job that is not due yet is cancelled by CancelScheduledAsync below. Append the cancellation request for
+        // such a job too, because the scheduler may be publishing the job at this moment. The group's members would
+        // then receive the job, and only the request would stop them from running it.
         await AppendAsync(new CancellationRequested(id)).ConfigureAwait(false);
         if (isScheduled) await flood.CancelScheduledAsync(topic, id.ToString(), cancellation).ConfigureAwait(false);
         var after = await WatchAsync((status, elapsed) => status.HasEnded
@@ -88,8 +93,8 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
     /// <summary>Returns the job's status in the selected group; null if the job or its groups are unknown.</summary>
     private async Task<JobGroupStatus?> FindAsync(bool skipsMembers)
     {
-        // Wait for the initial sync, because a node that has just started knows no jobs yet. Limit that wait, because
-        // the node's peers may have gone for good.
+        // Wait until this node has caught up with its peers, because a node that has just started may not know the job
+        // yet. Limit that wait, because the peers may never come back.
         using (var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation))
         {
             timeout.CancelAfter(StepTimeout);
@@ -117,9 +122,9 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
             GroupDefinition.IdOf(Topic, group!), Member.NewId(), PresenceService.NameOf(flood), ResumePosition: 0,
             ViewPosition: -1);
         if (flood.Settings.StorePath.Length == 0) await IsStoredAsync(null).ConfigureAwait(false);
-        // JobDurability waits only briefly, because it also waits for a peer's store. If no store has confirmed the
-        // request by then, the local disk may just be slow. Append the request again, and wait for that disk alone with
-        // the usual timeout.
+        // The first append waits for this node's disk and for one peer's disk, with a short timeout so that a frozen
+        // peer cannot hold it up. If neither disk has confirmed the request by then, the local one may just be slow.
+        // The second append therefore repeats the request, and waits only for the local disk, with a longer timeout.
         else if (!await IsStoredAsync(Node.JobDurability).ConfigureAwait(false)
             && !await IsStoredAsync(Saved.OnDisk).ConfigureAwait(false)) throw NotStored();
 
@@ -128,13 +133,17 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
             .OrThrow().ConfigureAwait(false) is { IsOnDisk: true } or { PeerDisks: > 0 };
     }
 
-    /// <summary>Returns the job's status when it meets a condition, or when the time is up.</summary>
+    /// <summary>
+    /// Polls the job's status until <paramref name="isSettled"/> accepts it or <see cref="StepTimeout"/> has passed,
+    /// and returns the latest status. The predicate also receives the time for which the method has polled.
+    /// </summary>
     private async Task<JobGroupStatus> WatchAsync(Func<JobGroupStatus, TimeSpan, bool> isSettled)
     {
         for (var start = Stopwatch.GetTimestamp(); ;)
         {
             var found = await JobStatusReader.ReadAsync(flood, id, cancellation).ConfigureAwait(false);
-            // Keep the last known status if the job has left retention, or if no other node has answered.
+            // Keep the last known status if this lookup has not found the job. That happens if retention has just
+            // deleted the job from the log, or if this node has no store and the nodes that it asked have not answered.
             if (found.Status.Groups.Any(one => one.Group == group)) _found = found;
             var elapsed = Stopwatch.GetElapsedTime(start);
             if (isSettled(Status!, elapsed) || elapsed > StepTimeout) return Status!;
@@ -153,7 +162,7 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
 
     /// <summary>
     /// Creates a result. If <paramref name="risk"/> is given, the result names the members that have not confirmed the
-    /// command, and warns of what they may do, such as "still run the job".
+    /// command, and warns that they may do what <paramref name="risk"/> says, such as "still run the job".
     /// </summary>
     private JobCommandResult Result(JobCommandOutcome outcome, string text, string? risk = null)
     {

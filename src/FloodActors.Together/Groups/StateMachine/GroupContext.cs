@@ -40,7 +40,10 @@ internal sealed class GroupContext
     /// </summary>
     public FinishedMessageSet Finished { get; } = new();
 
-    /// <summary>The open cancellation requests by message. <see cref="JobCanceller"/> serves them.</summary>
+    /// <summary>
+    /// The requests to cancel a message that have not been carried out yet, by the message's id.
+    /// <see cref="JobCanceller"/> carries them out.
+    /// </summary>
     public Dictionary<MessageId, OpenCancellation> Cancellations { get; } = [];
 
     /// <summary>The ids of earlier members that used this node's store, for example before a restart.</summary>
@@ -70,8 +73,9 @@ internal sealed class GroupContext
     public bool DeclinesPartitions => IsOnStandby || Types.IsYielding;
 
     /// <summary>
-    /// Returns the log position of the oldest open cancellation request, or <c>long.MaxValue</c> if there is none. A
-    /// restarted member must resume reading at or before this position, so that it finds the request again.
+    /// Returns the log position of the oldest request in <see cref="Cancellations"/>, or <c>long.MaxValue</c> if there
+    /// is none. A restarted member must resume reading the log at or before this position, so that it finds the request
+    /// again.
     /// </summary>
     public long OldestCancellation() => Cancellations.Values.Select(one => one.Position).Append(long.MaxValue).Min();
 

@@ -103,8 +103,9 @@ internal sealed partial class GroupMemberStateMachine
     }
 
     /// <summary>
-    /// Receives a cancellation request that is noted in a mirror, which is the replicated copy that the group keeps of
-    /// a postponed message. The request gets no log position, because retention may have deleted it from the log.
+    /// Receives a request to cancel a postponed message. The driver has found the request in the message's mirror, a
+    /// replicated copy that keeps the message after retention has deleted it from the log. Retention may have deleted
+    /// the request too, so <c>long.MaxValue</c> stands in for the request's log position.
     /// </summary>
     public void OnMirrorCancelled(MessageId id) => _canceller.OnRequested(id, long.MaxValue);
 
@@ -159,7 +160,9 @@ internal sealed partial class GroupMemberStateMachine
             pause is null ? "The pause has ended" : $"An operator has paused the work until {end}");
     }
 
-    /// <summary>Receives the stored schedule of a group that is a recurring job.</summary>
+    /// <summary>
+    /// Receives the stored cron schedule of the recurring job that this group runs. Other groups have none.
+    /// </summary>
     public void OnJobSchedule(JobScheduleDto schedule) => _status.JobSchedule = schedule;
 
     public void OnCheckpoint(
@@ -209,9 +212,10 @@ internal sealed partial class GroupMemberStateMachine
         viewNumber <= Math.Max(MaxViewNumber, (View?.Id.Number ?? 0) + MaxViewStep);
 
     /// <summary>
-    /// Whether a completion record proves that a handler has succeeded. Not every record does, because one is also
-    /// written for a discarded dead letter, and for a message that is skipped because of its type. The count of
-    /// successes in a member's checkpoint is exact, but cannot replace this test, because early releases omit it.
+    /// Whether another member's report of finished messages proves that its handler has succeeded. Such a report is
+    /// also written for a discarded dead letter, and for a message that is skipped because of its type. It therefore
+    /// counts only if it names no dead letter, and this member has never skipped a message. <see cref="OnCheckpoint"/>
+    /// detects successes exactly, from a counter, but members that run an older release do not write that counter.
     /// </summary>
     private bool ShowsSuccess(WorkCompleted record) => _context.Types.PassedOver == 0
         && !record.Ids.Concat(record.ContentIds).Any(_deadLetters.Contains);
@@ -223,8 +227,8 @@ internal sealed partial class GroupMemberStateMachine
         {
             case WorkCompleted { Outcomes: { Count: > 0 } outcomes } completed
                 when hasMessages && outcomes.Values.All(one => one.Kind == MessageOutcomeKind.Cancelled):
-                // A cancelled message does not show whether the handler works. Unlike the next case, this one therefore
-                // reports no success to the circuit breaker or to UnresolvedFailures.
+                // All messages in this record were cancelled, which does not show whether the handler works. Unlike the
+                // case below, this case therefore reports no success to the circuit breaker or to UnresolvedFailures.
                 _outcomes.OnCompleted(completed);
                 break;
             case WorkCompleted completed when hasMessages:

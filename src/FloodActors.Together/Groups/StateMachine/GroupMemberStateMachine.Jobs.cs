@@ -3,12 +3,16 @@ using FloodActors.Together.Jobs;
 
 namespace FloodActors.Together.Groups;
 
-/// <summary>A message that runs, or that waits for its next attempt.</summary>
-/// <param name="Item">The message's place in the queues.</param>
-/// <param name="Attempts">The attempts that have counted so far, including a running one.</param>
-/// <param name="IsPostponed">Whether the handler has requested the delay.</param>
+/// <summary>A message whose handler is running, or that waits for its next attempt.</summary>
+/// <param name="Item">The message's entry in the member's work queues.</param>
+/// <param name="Attempts">
+/// The number of attempts that count towards the message's limit of attempts, including a running one.
+/// </param>
+/// <param name="IsPostponed">Whether the message waits because its handler has asked for a later retry.</param>
 /// <param name="Error">Why the last counted attempt failed; null if that is unknown.</param>
-/// <param name="NextTryUnixMs">When the delay ends or has ended, or when the running attempt started.</param>
+/// <param name="NextTryUnixMs">
+/// For a waiting message, when its retry delay ends or has ended. For a running message, when the attempt started.
+/// </param>
 internal sealed record RetryingItem(WorkItem Item, int Attempts, bool IsPostponed, string? Error, long NextTryUnixMs)
 {
     public bool IsRunning { get; init; }
@@ -17,7 +21,7 @@ internal sealed record RetryingItem(WorkItem Item, int Attempts, bool IsPostpone
     public string? Detail { get; init; }
 }
 
-/// <content>The answers to questions about single messages.</content>
+/// <content>The queries that report the state of individual messages, for job statuses and lists of jobs.</content>
 internal sealed partial class GroupMemberStateMachine
 {
     private bool HasReadRecords => _loader is { IsSyncing: false, IsReplaying: false };
@@ -47,7 +51,9 @@ internal sealed partial class GroupMemberStateMachine
         return (items, isComplete ? _coordinator.Owned.Count() : 0);
     }
 
-    /// <summary>Returns the messages that this member is running, in any partition.</summary>
+    /// <summary>
+    /// Returns the messages whose handler is running on this member, even if the member has lost their partitions.
+    /// </summary>
     public List<RetryingItem> FindRunning() =>
     [
         .. _calls.Running.DistinctBy(call => call.Item.Id).Select(call =>
@@ -78,8 +84,9 @@ internal sealed partial class GroupMemberStateMachine
     }
 
     /// <summary>
-    /// Whether a message has had a counted attempt or has been postponed. A history can exist without either, because
-    /// an attempt that a rebalance or a shutdown has interrupted is not counted.
+    /// Whether a message that is not running waits for a retry, rather than for its first attempt. That is so if it has
+    /// used up an attempt or has been postponed. Having a history is not enough, because an attempt that a rebalance or
+    /// a shutdown interrupts can leave a history without being counted.
     /// </summary>
     private static bool IsBetweenAttempts(AttemptHistory history) => history is not { Count: 0, Postponement: null };
 

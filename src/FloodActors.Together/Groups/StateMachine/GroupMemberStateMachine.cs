@@ -165,7 +165,8 @@ internal sealed partial class GroupMemberStateMachine
         && (_context.IsPaused || (_loader.Pending == 0 && Postponed.AreAllDueAfter(durationMs)));
 
     /// <summary>
-    /// Ends the backoff of each failed message, and closes the circuit. A delay that a handler has requested stays.
+    /// Lets each failed message be retried at once, and closes the circuit breaker so that delivery resumes. A message
+    /// whose handler has asked for a delay keeps that delay.
     /// </summary>
     public void SkipBackoff()
     {

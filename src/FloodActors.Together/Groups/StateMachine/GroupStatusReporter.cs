@@ -30,7 +30,7 @@ internal sealed class GroupStatusReporter(
 
     public bool IsStopped { get; set; }
 
-    /// <summary>The stored schedule, if the group is a recurring job.</summary>
+    /// <summary>The stored cron schedule of the recurring job that this group runs; null for any other group.</summary>
     public JobScheduleDto? JobSchedule { get; set; }
 
     private HealthCheck[] Checks => field ??= CreateChecks(context.Timeouts.StallMs, context.Queues);
@@ -71,7 +71,7 @@ internal sealed class GroupStatusReporter(
     public static DateTimeOffset? TimeIfPast(long unixMs, long nowUnixMs) =>
         unixMs <= nowUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, unixMs)) : null;
 
-    /// <summary>Returns the last status of a member whose driver has stopped it because of an exception.</summary>
+    /// <summary>Returns the final status of a member that has been stopped by an internal error.</summary>
     public static GroupStatus AfterInternalError(GroupDefinition definition, Exception error)
     {
         var problem = Escape(FailureText.Of(error))
@@ -262,7 +262,9 @@ internal sealed class GroupStatusReporter(
     {
         private long? _since;
 
-        /// <summary>Creates a check whose explanation quotes no exception.</summary>
+        /// <summary>
+        /// Creates a check whose explanation is a plain string, which operators and health checks both see unchanged.
+        /// </summary>
         public HealthCheck(Func<bool> holds, long afterMs, Func<string> explain)
             : this(holds, afterMs, () => FailureText.Of(explain(), error: null))
         {
@@ -275,9 +277,9 @@ internal sealed class GroupStatusReporter(
         public bool RepeatsWarning { get; init; }
 
         /// <summary>
-        /// Whether this problem is a symptom of a failing handler. One such symptom replaces another while the work
-        /// moves between members. The end of a symptom is therefore not logged while this member's failures are
-        /// unresolved.
+        /// Whether this problem is a symptom of a failing handler, such as paused delivery or a member on standby. One
+        /// such symptom often ends only because another replaces it. Logging "Resolved" would then mislead, so the end
+        /// of a symptom is not logged until the handler's failures on this member are resolved.
         /// </summary>
         public bool IsAboutFailures { get; init; }
 

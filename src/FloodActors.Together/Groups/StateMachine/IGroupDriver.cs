@@ -93,15 +93,17 @@ internal interface IGroupDriver
     void Cancel(MessageHandlerInvocation call);
 
     /// <summary>
-    /// Called before this member records a message as cancelled. The payload is null unless the message is in memory.
+    /// Called before this member records a message as cancelled, so that a recurring job can update the record of its
+    /// run. <paramref name="payload"/> is the message itself, or null if the message is not in memory.
     /// </summary>
     void OnJobCancelled(MessageId id, object? payload)
     {
     }
 
     /// <summary>
-    /// Called when this member abandons a call after its timeout, or dead-letters a message. The handler may not have
-    /// seen that failure. The payload is null unless it is in memory.
+    /// Called when this member stops waiting for a call that has timed out, or dead-letters a message. The handler's
+    /// own code may never see such a failure, so this method lets a recurring job record its run as failed.
+    /// <paramref name="payload"/> is the message itself, or null if the message is not in memory.
     /// </summary>
     void OnJobFailed(MessageId id, object? payload, string reason)
     {
@@ -130,8 +132,8 @@ internal sealed record DeadLetterWriteRequest(
 internal readonly record struct ReplicatedDeadLetter(MessageId Id, MessageId SequenceId, bool IsSuspected = false)
 {
     /// <summary>
-    /// When the message was first dead-lettered. This is set only when the driver passes a replicated dead letter to
-    /// the member, and is null when the member asks the driver to replicate one.
+    /// When the message was first dead-lettered. The driver sets this time when it passes a dead letter that it has
+    /// read to the member. The member leaves it null when it calls <see cref="IGroupDriver.ReplicateDeadLetter"/>.
     /// </summary>
     public long? SinceUnixMs { get; init; }
 }

@@ -6,17 +6,21 @@ namespace FloodActors.Together.Groups;
 internal interface IGroupRecordLog
 {
     /// <summary>
-    /// Starts to append a record, and calls <see cref="GroupRecordQueue.OnAccepted"/> once the node has accepted it.
-    /// After each rejection, the log calls <see cref="GroupRecordQueue.OnRejected"/>, and appends the record again
-    /// after <see cref="GroupRecordQueue.RejectedRetryMs"/>.
+    /// Starts to append a record, and calls <see cref="GroupRecordQueue.OnAccepted"/> once the node has accepted it. If
+    /// the node rejects the started append, the implementation calls <see cref="GroupRecordQueue.OnRejected"/>, and
+    /// tries again after <see cref="GroupRecordQueue.RejectedRetryMs"/>, as often as necessary.
     /// </summary>
     /// <returns>
-    /// Null, unless the node refuses the record at once as <see cref="RejectReason.Busy"/> or
-    /// <see cref="RejectReason.TooLarge"/>. The record then stays with the queue.
+    /// Null if the append has started. Otherwise the rejection with which the node has refused the record at once, as
+    /// <see cref="RejectReason.Busy"/> or <see cref="RejectReason.TooLarge"/>. The implementation does not retry such a
+    /// record, which remains the caller's responsibility.
     /// </returns>
     FloodRejection? TryAppend(GroupMessageDto record);
 
-    /// <summary>Appends a record durably, and then calls <see cref="GroupMemberStateMachine.OnFlushed"/>.</summary>
+    /// <summary>
+    /// Appends a record and waits for the disk in the background. Then calls
+    /// <see cref="GroupMemberStateMachine.OnFlushed"/> with <paramref name="ticket"/>, which identifies this flush.
+    /// </summary>
     void Flush(GroupMessageDto record, long ticket);
 }
 
@@ -28,8 +32,8 @@ internal interface IGroupRecordLog
 internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logger)
 {
     /// <summary>
-    /// The interval at which the driver calls <see cref="Send"/> while records are unsent, and <see cref="MayStop"/>
-    /// while the member is stopping.
+    /// The interval at which the queue's owner calls <see cref="Send"/> while records are unsent, and
+    /// <see cref="MayStop"/> while the member is stopping.
     /// </summary>
     public const int PollMs = 20;
 
@@ -52,12 +56,13 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
     /// </summary>
     public void AddFlush(GroupMessageDto envelope, long ticket) => _unsent.AddLast((envelope, ticket));
 
-    /// <summary>Drops the unsent records of a member that has failed.</summary>
+    /// <summary>Drops the unsent records, when an internal error has stopped the member.</summary>
     public void Clear() => _unsent.Clear();
 
     /// <summary>
     /// Appends the queued records to the log in order. A record that a busy node rejects stays at the head of the
-    /// queue, because the acknowledgement of a rebalance must not overtake the report of a finished message.
+    /// queue, and holds back the later ones. Otherwise the member's acknowledgement of a rebalance could overtake its
+    /// report of a finished message, and the partition's new owner would handle that message again.
     /// </summary>
     public void Send()
     {
@@ -87,9 +92,10 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
     }
 
     /// <summary>
-    /// Logs that the node has rejected a record, and fails the flushes that are queued behind that record. Handler
-    /// calls wait for those flushes before they start, so a failing store would otherwise stop all deliveries. If the
-    /// member has stopped, its last flush stays in the queue instead.
+    /// Logs that the node has rejected a record, and reports each queued flush to the member as failed. A queued flush
+    /// cannot run until the rejected record is accepted, and some handler calls start only when a flush has ended, so a
+    /// failing store would otherwise stop deliveries. If the member has stopped, no call is waiting, and the flush of
+    /// its last records stays in the queue.
     /// </summary>
     public void OnRejected(GroupMemberStateMachine member, FloodRejection rejection)
     {
@@ -107,11 +113,13 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
     }
 
     /// <summary>
-    /// Returns whether the driver of a stopped member may shut down: everything is stored, or
+    /// Returns whether a stopped member may finish shutting down. It may once all its records are stored, or once
     /// <see cref="StopTimeoutMs"/> has passed since the first call of this method.
     /// </summary>
     /// <param name="now">The monotonic time in milliseconds.</param>
-    /// <param name="isStoreWriting">Whether a flush or the copy of a message is still being written.</param>
+    /// <param name="isStoreWriting">
+    /// Whether the store is still busy with a flush, or with the copy of a dead-lettered or postponed message.
+    /// </param>
     public bool MayStop(long now, bool isStoreWriting)
     {
         if (!isStoreWriting && !HasUnsent && _unconfirmed == 0) return true;
@@ -122,9 +130,9 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
     }
 
     /// <summary>
-    /// Replaces the first queued record, which exceeds the message size limit, with several smaller records. A
-    /// partition assignment or its acknowledgement cannot be split, and is dropped. The group then keeps its current
-    /// assignment, or treats this member as unresponsive.
+    /// Replaces the first queued record, which exceeds the message size limit, with several smaller records. Two kinds
+    /// of record cannot be split, and are dropped. If a proposed partition assignment is dropped, the group keeps its
+    /// current one. If the acknowledgement of an assignment is dropped, the group treats this member as unresponsive.
     /// </summary>
     private void QueueSmallerRecords(FloodRejection rejection)
     {

@@ -2,7 +2,7 @@ using Akka.Event;
 
 namespace FloodActors.Together.Groups;
 
-/// <summary>Carries out the appends of a <see cref="GroupRecordQueue"/> on a running node.</summary>
+/// <summary>Appends the records of a <see cref="GroupRecordQueue"/> to the log of a real node.</summary>
 internal sealed class GroupRecordWriter(Flood flood, MemberGate gate, ILoggingAdapter log) : IGroupRecordLog
 {
     private readonly FloodTopic<GroupMessageDto> _records = GroupMessageDto.TopicOf(flood);
@@ -11,8 +11,9 @@ internal sealed class GroupRecordWriter(Flood flood, MemberGate gate, ILoggingAd
     public GroupRecordQueue Queue => field ??= new(this, log);
 
     /// <summary>
-    /// Waits until a stopped member's last records are stored and its pending writes of message copies
-    /// (<paramref name="copies"/>) have ended, for at most <see cref="GroupRecordQueue.StopTimeoutMs"/>.
+    /// Waits until a stopped member's last records are stored and <paramref name="copies"/> has completed, for at most
+    /// <see cref="GroupRecordQueue.StopTimeoutMs"/>. That task stands for the pending writes of the member's copies of
+    /// dead-lettered and postponed messages.
     /// </summary>
     public async Task DrainAsync(Task copies)
     {

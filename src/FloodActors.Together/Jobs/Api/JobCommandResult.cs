@@ -11,8 +11,8 @@ public sealed record JobCommandResult(JobCommandOutcome Outcome, string Descript
     public JobGroupStatus? Status { get; init; }
 
     /// <summary>
-    /// The nodes whose members have not confirmed the command, because they are unreachable or run an earlier release.
-    /// After a cancellation, they may still run the job.
+    /// The names of the nodes that run a member of the job's consumer group but have not confirmed the command, because
+    /// they are unreachable or run an earlier release. Those nodes may still run a job that has been cancelled.
     /// </summary>
     public IReadOnlyList<string> UnconfirmedMembers { get; init; } = [];
 }
@@ -21,7 +21,10 @@ public sealed record JobCommandResult(JobCommandOutcome Outcome, string Descript
 [JsonConverter(typeof(JsonStringEnumConverter<JobCommandOutcome>))]
 public enum JobCommandOutcome
 {
-    /// <summary>The job was not found, and nothing has been stored. If the job arrives later, it runs.</summary>
+    /// <summary>
+    /// The job was not found, so the command has not been stored. If the job's message arrives later, the job runs as
+    /// usual.
+    /// </summary>
     [JsonStringEnumMemberName("not-found")]
     NotFound,
 
@@ -30,13 +33,13 @@ public enum JobCommandOutcome
     Unchanged,
 
     /// <summary>
-    /// The command is stored, but has not been seen to take effect. It does so when the job's running handler ends, or
-    /// when the group member that is responsible for the job reads the command.
+    /// The command is stored, but has not been seen to take effect yet. It takes effect when the group member that is
+    /// responsible for the job reads it. The cancellation of a running job must also wait for the handler to end.
     /// </summary>
     [JsonStringEnumMemberName("requested")]
     Requested,
 
-    /// <summary>The job is cancelled, or its delay has ended.</summary>
+    /// <summary>The command has taken effect: the job is cancelled, or no longer waits for its retry delay.</summary>
     [JsonStringEnumMemberName("applied")]
     Applied,
 }

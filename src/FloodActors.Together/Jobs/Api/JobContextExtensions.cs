@@ -2,7 +2,7 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Jobs;
 
-/// <summary>Tells a handler why its token has fired.</summary>
+/// <summary>Lets a handler find out whether its cancellation token has fired because its job was cancelled.</summary>
 public static class JobContextExtensions
 {
     /// <summary>

@@ -15,15 +15,21 @@ namespace FloodActors.Jobs;
 [JsonConverter(typeof(JsonStringEnumConverter<JobState>))]
 public enum JobState
 {
-    /// <summary>The message was not found, or the member that may be running it has not answered.</summary>
+    /// <summary>
+    /// The state cannot be determined, for example because the message was not found, or because a member of the
+    /// consumer group that may be running the job has not answered.
+    /// </summary>
     [JsonStringEnumMemberName("unknown")]
     Unknown,
 
-    /// <summary>The job waits for its due time, a member, a free slot, or an earlier job of its ordering key.</summary>
+    /// <summary>
+    /// The job waits for its due time, for a running member of its consumer group, for room within that member's
+    /// concurrency limit, or for an earlier job with the same ordering key.
+    /// </summary>
     [JsonStringEnumMemberName("waiting")]
     Waiting,
 
-    /// <summary>A member is calling the handler.</summary>
+    /// <summary>The job's handler is running on a member of the consumer group.</summary>
     [JsonStringEnumMemberName("running")]
     Running,
 
@@ -35,7 +41,7 @@ public enum JobState
     [JsonStringEnumMemberName("dead-lettered")]
     DeadLettered,
 
-    /// <summary>The handler has returned.</summary>
+    /// <summary>The handler has returned without an exception.</summary>
     [JsonStringEnumMemberName("succeeded")]
     Succeeded,
 
@@ -43,19 +49,20 @@ public enum JobState
     [JsonStringEnumMemberName("cancelled")]
     Cancelled,
 
-    /// <summary>The job's dead letter was discarded.</summary>
+    /// <summary>The job was dead-lettered, and has then been discarded from the dead-letter queue.</summary>
     [JsonStringEnumMemberName("discarded")]
     Discarded,
 
     /// <summary>
-    /// The group skips the message, because it does not receive the message's type, or because the group's starting
-    /// position is after the message.
+    /// The consumer group skips the message, because the group does not handle the message's type, or because the
+    /// message was published before the time from which the group consumes its topic.
     /// </summary>
     [JsonStringEnumMemberName("passed-over")]
     PassedOver,
 
     /// <summary>
-    /// The job has ended on a node with an earlier release of this library, which does not record the outcome.
+    /// The job has ended, but its outcome was not recorded. For example, it has ended on a node that runs an earlier
+    /// release of this library.
     /// </summary>
     [JsonStringEnumMemberName("finished")]
     Finished,

@@ -8,13 +8,16 @@ namespace FloodActors.Jobs;
 public sealed record JobStatus
 {
     /// <summary>
-    /// The job's state in the consumer group of its topic. If the topic has several groups, this is whichever of their
-    /// states is declared first in <see cref="JobState"/>. It is <see cref="JobState.Unknown"/> if there is no group.
+    /// The job's state in the consumer group of its topic. If the topic has several groups, this is the state with the
+    /// lowest <see cref="JobState"/> value, so the job counts as ended only when it has ended in every group. The state
+    /// is <see cref="JobState.Unknown"/> if the topic has no group.
     /// </summary>
     [JsonPropertyName("state")]
     public JobState State => Groups.Select(group => group.State).DefaultIfEmpty().Min();
 
-    /// <summary>Whether the topic has at least one group, and the job has an outcome in every group.</summary>
+    /// <summary>
+    /// Whether the topic has at least one group, and <see cref="JobGroupStatus.HasEnded"/> is true in every group.
+    /// </summary>
     [JsonPropertyName("hasEnded")]
     public bool HasEnded => State >= JobState.Succeeded;
 
@@ -30,11 +33,11 @@ public sealed record JobStatus
     [JsonPropertyName("dueAt")]
     public DateTimeOffset? DueAt { get; init; }
 
-    /// <summary>The state and history in each group, ordered by name.</summary>
+    /// <summary>The job's state and history in each consumer group, ordered by the group's name.</summary>
     [JsonPropertyName("groups")]
     public IReadOnlyList<JobGroupStatus> Groups { get; init => field = value ?? []; } = [];
 
-    /// <summary>Says why the state is unknown; otherwise null.</summary>
+    /// <summary>An explanation of why <see cref="State"/> is unknown; null if the state is known.</summary>
     [JsonPropertyName("note")]
     public string? Note { get; init; }
 }
@@ -45,7 +48,10 @@ public sealed record JobStatus
 public sealed record JobGroupStatus(
     [property: JsonPropertyName("group")] string Group, [property: JsonPropertyName("state")] JobState State)
 {
-    /// <summary>Whether the job has an outcome, and will not run again. A dead letter has none yet.</summary>
+    /// <summary>
+    /// Whether the job has a final outcome, such as succeeded or cancelled, and will not run again. This is false for a
+    /// dead-lettered job, because it can still be retried.
+    /// </summary>
     [JsonPropertyName("hasEnded")]
     public bool HasEnded => State >= JobState.Succeeded;
 
@@ -61,7 +67,9 @@ public sealed record JobGroupStatus(
     [JsonPropertyName("startedAt")]
     public DateTimeOffset? StartedAt { get; init; }
 
-    /// <summary>When the delay of a retrying job ends, or has ended.</summary>
+    /// <summary>
+    /// When the next attempt of a retrying job is due. The time is in the past if that attempt is overdue.
+    /// </summary>
     [JsonPropertyName("nextAttemptAt")]
     public DateTimeOffset? NextAttemptAt { get; init; }
 
@@ -69,7 +77,9 @@ public sealed record JobGroupStatus(
     [JsonPropertyName("endedAt")]
     public DateTimeOffset? EndedAt { get; init; }
 
-    /// <summary>How long the handler call took that led to the outcome or the dead letter, if there was one.</summary>
+    /// <summary>
+    /// The duration of the handler call that ended or dead-lettered the job; null if no handler call did so.
+    /// </summary>
     [JsonPropertyName("duration")]
     public TimeSpan? Duration { get; init; }
 
@@ -81,11 +91,14 @@ public sealed record JobGroupStatus(
     [JsonPropertyName("deadLetterReason")]
     public string? DeadLetterReason { get; init; }
 
-    /// <summary>Whether the job has been asked to cancel, and has no outcome yet.</summary>
+    /// <summary>Whether somebody has requested the job's cancellation, and the job has not ended yet.</summary>
     [JsonPropertyName("isCancellationRequested")]
     public bool IsCancellationRequested { get; init; }
 
-    /// <summary>Says why the state is unknown, or that the group has no running member; otherwise null.</summary>
+    /// <summary>
+    /// A note for an operator, which explains why <see cref="State"/> is unknown, or says that the consumer group has
+    /// no running member. It is null in all other cases.
+    /// </summary>
     [JsonPropertyName("note")]
     public string? Note { get; init; }
 }
@@ -94,7 +107,10 @@ public sealed record JobGroupStatus(
 /// <param name="Attempt">The number of the attempt. The retry of a dead letter starts again at 1.</param>
 /// <param name="Node">The node that made the attempt.</param>
 /// <param name="At">When the failure was recorded, by that node's clock.</param>
-/// <param name="Error">The start of the error, with its innermost exception; null if it was not recorded.</param>
+/// <param name="Error">
+/// The failure's reason and the message of its innermost exception, truncated if the text is long; null if the error
+/// was not recorded.
+/// </param>
 public sealed record JobFailure(
     [property: JsonPropertyName("attempt")] int Attempt, [property: JsonPropertyName("node")] string Node,
     [property: JsonPropertyName("at")] DateTimeOffset At, [property: JsonPropertyName("error")] string? Error = null);

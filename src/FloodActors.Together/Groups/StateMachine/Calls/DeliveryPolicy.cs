@@ -21,15 +21,16 @@ internal sealed record DeliveryPolicy
     public RetryBackoff Backoff { get; init; } = RetryBackoff.Default;
 
     /// <summary>
-    /// Given a failed call, returns the time until a later message is due that replaces the failed message, such as the
-    /// next occurrence of a recurring job. If the retry would not come before that time, the failed message is
-    /// dead-lettered at once. The result is null if no message will replace it.
+    /// A function that takes a failed handler call, and returns the time until a later message replaces the call's
+    /// message, or null if none will. For example, each occurrence of a recurring job replaces the previous one. If the
+    /// failed message's retry would not come before its replacement, the message is dead-lettered at once.
     /// </summary>
     public Func<MessageHandlerInvocation, TimeSpan?>? TimeUntilSuperseded { get; init; }
 
     /// <summary>
-    /// The number of dead letters that the group keeps; a new one evicts the oldest. If this is null, no dead letter is
-    /// evicted, and failing messages block their ordering keys once the queue is full.
+    /// The number of dead letters that the group keeps; a further one evicts the oldest. If this is null, no dead
+    /// letter is evicted. Once the dead-letter queue is full, a failing message is then retried instead of being
+    /// dead-lettered, and so blocks the later messages with its ordering key.
     /// </summary>
     public int? KeptDeadLetters { get; init; }
 

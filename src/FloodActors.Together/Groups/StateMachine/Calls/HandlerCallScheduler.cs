@@ -45,7 +45,10 @@ internal sealed class HandlerCallScheduler(
     /// </summary>
     public int AbandonedCount => context.Policy.CallsQueueInMailbox ? 0 : _abandoned.Count;
 
-    /// <summary>An abandoned call whose job has been cancelled; null if there is none.</summary>
+    /// <summary>
+    /// A call that still runs although its job has been cancelled, and that the member no longer waits for; null if
+    /// there is none.
+    /// </summary>
     public MessageHandlerInvocation? IgnoringCancellation => _abandoned.Find(call => call.JobCancelledAt is not null);
 
     public MessageHandlerInvocation? Oldest => _calls.Count > 0 ? _calls[0] : null;
@@ -81,8 +84,9 @@ internal sealed class HandlerCallScheduler(
     private PendingWorkQueues Queues => context.Queues;
 
     /// <summary>
-    /// The calls whose messages are reported as running: the calls that the member waits for, and the abandoned calls
-    /// of cancelled jobs. Calls whose messages are already finished or dead-lettered are left out.
+    /// The calls whose messages a job status or a job list shows as running. These are the calls that the member waits
+    /// for, and the calls that it no longer waits for but whose job has been cancelled. Calls whose messages are
+    /// already finished or dead-lettered are left out.
     /// </summary>
     public IEnumerable<MessageHandlerInvocation> Running =>
         _calls.Concat(_abandoned.Where(call => call.JobCancelledAt is not null)).Where(call => !call.Item.IsClosed);
@@ -161,9 +165,10 @@ internal sealed class HandlerCallScheduler(
         }
         _abandoned.Remove(call);
         if (result.Outcome == HandlerCallOutcome.Succeeded) lifecycle.OnLateSuccess(call);
-        // A call that was abandoned without a timeout had ignored its job's cancellation, and has now ended without
-        // success. No member attempts a cancelled message again, so this member records the message as cancelled even
-        // if it has lost the message's partition.
+        // The member stops waiting for (abandons) a call that ignores its timeout or its job's cancellation. This call
+        // did not time out, so its job was cancelled, and the call has now ended without success. Record the message as
+        // cancelled. That is safe even if another member now owns the message's partition, because no member attempts a
+        // cancelled message again.
         else if (call is { TimedOutAt: null, Item.IsClosed: false } && !MaySucceed(call.Item.Id))
             lifecycle.OnCancelled(call.Item, call, result.Error);
     }
@@ -171,19 +176,22 @@ internal sealed class HandlerCallScheduler(
     /// <summary>Cancels all running calls, when the shutdown deadline has passed.</summary>
     public void CancelAll() => InterruptAll("this member is stopping");
 
-    /// <summary>Tells the calls of a message that somebody has cancelled it.</summary>
+    /// <summary>Fires the cancellation token of each handler call for a message whose job has been cancelled.</summary>
     public void CancelJob(MessageId id)
     {
         foreach (var call in _calls.Concat(_abandoned).Where(call => call.Item.Id == id))
         {
             (call.JobCancelledAt, call.IsCancelled) = (context.Now, true);
-            // Tell the driver even if a timeout or a shutdown has already fired the token. The driver then marks the
-            // token, so that IsJobCancelled returns true in the handler.
+            // Call the driver even if a timeout or a shutdown has already fired the call's cancellation token. The
+            // driver also notes that the job is cancelled, so that the handler's context.IsJobCancelled() returns true.
             if (call.AwaitedFlush is null) context.Driver.Cancel(call);
         }
     }
 
-    /// <summary>Finishes a cancelled message that is not in flight, unless an abandoned call may yet succeed.</summary>
+    /// <summary>
+    /// Records a queued message as cancelled, after a request to cancel it. If an earlier handler call for the message
+    /// still runs and may yet succeed, the message is instead delayed and checked again later.
+    /// </summary>
     public void CancelWaiting(WorkItem item)
     {
         if (!MaySucceed(item.Id))
@@ -281,7 +289,8 @@ internal sealed class HandlerCallScheduler(
     }
 
     /// <summary>
-    /// Cancels all calls for a reason such as a shutdown, and logs their messages' ids. No attempt is counted for them.
+    /// Cancels all handler calls, and logs their messages' ids with the reason, such as a shutdown. An interrupted call
+    /// does not count towards its message's limit of attempts.
     /// </summary>
     private void InterruptAll(string reason)
     {

@@ -1,6 +1,9 @@
 namespace FloodActors.Together.Groups;
 
-/// <summary>Formats the one log entry that names the messages whose calls a shutdown or a handover cancels.</summary>
+/// <summary>
+/// Formats the log entry that a group member writes when it cancels its running handler calls, because it is stopping
+/// or has lost its partitions. The entry lists the ids of those calls' messages.
+/// </summary>
 internal static class InterruptionText
 {
     private const int MaxNamed = 50;

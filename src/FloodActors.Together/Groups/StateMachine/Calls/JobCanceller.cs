@@ -4,16 +4,17 @@ namespace FloodActors.Together.Groups;
 /// <param name="Position">The position of the request in this node's log.</param>
 /// <param name="ReadAt">When this member read the request.</param>
 /// <param name="IgnoredBy">
-/// Another member, on which the handler keeps running although its cancellation token has fired; otherwise null.
+/// The id of another member that has reported that its handler call for the message keeps running, although the call's
+/// cancellation token has fired; otherwise null.
 /// </param>
 internal readonly record struct OpenCancellation(long Position, long ReadAt, ulong? IgnoredBy = null);
 
 /// <summary>Serves the requests to cancel a message.</summary>
 /// <remarks>
 /// Every member keeps a request until the message is finished, so the request survives the failure of the member that
-/// owns the message's partition. A member records a waiting message as cancelled only when it would also be allowed to
-/// start that message, which is after the partition's previous owner has handed the message over. The cancellation
-/// therefore cannot contradict a success on the previous owner. If a handler call is running,
+/// owns the message's partition. After a partition has moved, its previous owner may still be running the message, and
+/// may succeed. A member therefore records a waiting message as cancelled only when it would also be allowed to start
+/// that message, which is after the previous owner has released it. If a handler call is running on this member,
 /// <see cref="AttemptLifecycle"/> derives the outcome from the result of that call.
 /// </remarks>
 internal sealed class JobCanceller(
@@ -56,8 +57,9 @@ internal sealed class JobCanceller(
         }
         else if (deadLetters.Contains(id))
         {
-            // The message became a dead letter while the cancellation request was in transit. If a retry of the dead
-            // letter has been requested, the message will be queued again, and the branch above then cancels it.
+            // The message became a dead letter while the cancellation request was in transit, so the owner of its
+            // partition records the dead letter as cancelled. That is skipped if a retry of the dead letter has been
+            // requested, because the message will then be queued again, and the branch above cancels it.
             if (deadLetters.RequestsFor(id).Length > 0 || !deadLetters.HasCopyOf(id) || calls.MaySucceed(id)) return;
             var letter = new WorkItem(id, request.Position, deadLetters.KeyHashOf(id));
             if (coordinator.Owned.Contains(letter.Partition) && !context.Queues.IsRunningElsewhere(letter))
@@ -70,9 +72,9 @@ internal sealed class JobCanceller(
     }
 
     /// <summary>
-    /// Whether the cancelled message is known not to exist: the member has loaded every message that precedes the
-    /// request, and has not found it. The member also waits briefly, because a scheduled message can be published just
-    /// after its cancellation.
+    /// Whether a request names a message that does not exist, given that the caller has not found the message. That is
+    /// certain only once the member has loaded every message that precedes the request. The request must also be
+    /// <c>StallMs</c> old, because a scheduled message can be published just after its cancellation.
     /// </summary>
     private bool IsAbsent(OpenCancellation request) => loader is { Pending: 0, IsSyncing: false, IsReplaying: false }
         && context.Now - request.ReadAt >= context.Timeouts.StallMs;

@@ -59,8 +59,8 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
     public long? JobCancelledAt { get; set; }
 
     /// <summary>
-    /// Whether the member has stopped waiting for the handler, because it ignored its timeout or the job's
-    /// cancellation.
+    /// Whether the member has stopped waiting for this call, because the handler kept running after its timeout or
+    /// after its job was cancelled.
     /// </summary>
     public bool IsAbandoned { get; set; }
 
@@ -115,14 +115,16 @@ internal enum HandlerCallOutcome
     Sibling,
 
     /// <summary>
-    /// The handler was not called, because another flood may hold the lease in the database of the outbox that
-    /// published the message. That lease lets only one flood handle the outbox's work. The member tries again later.
+    /// The handler was not called, because another flood may be responsible for the message. The message came from an
+    /// outbox, and several floods (separate clusters of nodes) can share an outbox's database. Only the flood that
+    /// holds a lease in that database may handle the outbox's messages. The member tries the message again later.
     /// </summary>
     Withheld,
 
     /// <summary>
-    /// The handler was not called, because the message's row has been deleted from the outbox's database. Such a row
-    /// stays until its work is finished or cancelled, so there is nothing left to do.
+    /// The handler was not called, because the message came from an outbox, and its row in the outbox's database has
+    /// been deleted. The row is deleted only when the message's work is finished or cancelled, for example by another
+    /// flood that shares the database, so there is nothing left to do.
     /// </summary>
     Obsolete,
 }

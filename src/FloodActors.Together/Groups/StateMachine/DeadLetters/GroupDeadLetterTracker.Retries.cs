@@ -15,8 +15,8 @@ internal sealed partial class GroupDeadLetterTracker
         && _requestsByMessage.TryGetValue(message, out var open) ? [.. open.Select(one => one.Request.Id)] : [];
 
     /// <summary>
-    /// Returns the hash of a dead letter's ordering key, or of its id if the key is unknown. The hash selects a
-    /// partition, and the owner of that partition would retry the dead letter.
+    /// Returns the hash of a dead letter's ordering key, or of its id if the key is unknown. The hash selects the dead
+    /// letter's partition, and thereby the member that handles the message if a retry is requested.
     /// </summary>
     public ulong KeyHashOf(MessageId message) => KeyHashOf(_entries[message]);
 

@@ -31,7 +31,8 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     public int Count { get; private set; }
 
     /// <summary>
-    /// Whether no further message can be dead-lettered. That never happens if the group evicts its oldest dead letters.
+    /// Whether the dead-letter queue has reached its capacity, so that no further message can be dead-lettered. This is
+    /// always false if <c>KeptDeadLetters</c> is set, because the group then evicts its oldest dead letters instead.
     /// </summary>
     public bool IsFull => context.Policy.KeptDeadLetters is null
         && _entries.Count >= context.Timeouts.MaxDeadLetters && DeadCount >= context.Timeouts.MaxDeadLetters;
@@ -70,8 +71,8 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     public bool HasCopyOf(MessageId id) => _entries.TryGetValue(id, out var entry) && entry.HasCopy;
 
     /// <summary>
-    /// Returns the oldest dead letters in excess of <paramref name="count"/>, for the caller to evict. Dead letters
-    /// whose retry has been requested are left out, so more than <paramref name="count"/> may remain.
+    /// Returns the oldest dead letters, which the caller must evict so that only <paramref name="count"/> remain. Dead
+    /// letters whose retry has been requested are not returned, so more than that number may remain.
     /// </summary>
     public List<MessageId> FindOldestBeyond(int count) => DeadCount <= count ? [] :
     [
@@ -321,8 +322,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         public long SeenAtPosition { get; } = seenAtPosition;
 
         /// <summary>
-        /// When the message was first dead-lettered. If neither the local table nor the replicated dead letter has
-        /// supplied that time, this is when this member created the entry.
+        /// When the message was first dead-lettered. The time comes from this node's dead-letter table, or from the
+        /// copy of the dead letter that is replicated between nodes. If neither has supplied a time, this is when this
+        /// member began to track the message.
         /// </summary>
         public long SinceUnixMs { get; set; }
 

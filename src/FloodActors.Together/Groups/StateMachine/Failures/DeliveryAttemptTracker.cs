@@ -31,7 +31,10 @@ internal sealed class AttemptHistory
     /// <summary>Why the last attempt on any member failed. Earlier releases do not record that.</summary>
     public string? LastError { get; set; }
 
-    /// <summary>The <see cref="AttemptRecord.Detail"/> of the last failure on any member.</summary>
+    /// <summary>
+    /// The detailed text of the last failure on any member. Unlike <see cref="LastError"/>, it includes the message of
+    /// the innermost exception.
+    /// </summary>
     public string? LastDetail { get; set; }
 
     /// <summary>When the latest delay ends on the wall clock. Only the operator's list uses this time.</summary>
@@ -107,9 +110,9 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
     }
 
     /// <summary>
-    /// Undoes <see cref="TakeRecordedStart"/> for an attempt whose handler was not called after all. After a crash, a
-    /// limited number of attempts in each partition are recorded before they start, and an attempt that has not run
-    /// must not use up one of them.
+    /// Undoes <see cref="TakeRecordedStart"/> for an attempt whose handler was not called after all. After a crash,
+    /// each partition has a quota of attempts that are written to the log before they start, so that a message which
+    /// crashes the process can be identified. An attempt that has not run must not use up that quota.
     /// </summary>
     public void ReturnRecordedStart(WorkItem item) => _startsToRecord[item.Partition]++;
 
@@ -136,26 +139,30 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         NotePostponement(history, record with { Detail = null });
     }
 
-    /// <summary>Ends a message's current delay, which any member may have begun.</summary>
+    /// <summary>Ends a message's wait for its next attempt, whichever member's attempt has caused that wait.</summary>
     public void EndDelay(MessageId id)
     {
         if (Find(id) is not { } history) return;
         var nowUnixMs = context.Driver.UnixTimeMs;
         (history.InheritedRetryAt, history.NextTryUnixMs) = (null, Math.Min(history.NextTryUnixMs, nowUnixMs));
-        // Also clear the delay in the stored and the replicated copy of a postponed message, which would otherwise
-        // restore the delay after a restart.
+        // If the handler has postponed the message, move the postponement's end to now. The postponement is saved with
+        // the message's local and replicated copies, so its old end would bring the delay back after a restart.
         if (history.Postponement is { } postponement && postponement.RetryAtUnixMs > nowUnixMs)
             history.Postponement = postponement with { RetryAtUnixMs = nowUnixMs };
         if (context.Queues.Find(id) is { } item) context.Queues.Expedite(item);
     }
 
-    /// <summary>Keeps the detailed text of the latest failure, which the job's history and the job list show.</summary>
+    /// <summary>
+    /// Saves the detailed text of a message's latest failure in its history, truncated if it is too long. Operators see
+    /// that text in the job's status and in lists of jobs.
+    /// </summary>
     public static void Describe(AttemptHistory history, string detail) =>
         history.LastDetail = GroupMessageCodec.Truncate(detail, MaxRecordedDetailLength);
 
     /// <summary>
-    /// Queues a log record that tells the other members the state of a message's latest attempt. If that attempt has
-    /// just failed, the record also carries the failure's detailed text, unless that text equals the short error.
+    /// Queues a log record that tells the other members the state of a message's latest attempt. If
+    /// <paramref name="hasFailed"/> is true, the record also carries the failure's detailed text, unless that text only
+    /// repeats the record's <c>Error</c>.
     /// </summary>
     public void Publish(MessageId id, AttemptHistory history, long delayMs = 0, bool hasFailed = false)
     {

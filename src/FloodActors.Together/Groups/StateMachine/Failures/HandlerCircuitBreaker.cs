@@ -63,8 +63,9 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
         if (startedAt >= FailingSince)
             Allow(IsOpen ? FirstAttemptsPerSuccess : _failing.Count * FirstAttemptsPerFailure);
         Successes++;
-        // A success resolves the earlier failures, except in a singleton task. A cancelled task can return normally
-        // without having worked, so SingletonFailureTracker decides when the task works again.
+        // A success shows that the handler works again, so its earlier failures are no longer reported. That does not
+        // hold for a singleton task, which can return normally just because its token was cancelled.
+        // SingletonFailureTracker decides when such a task works again.
         if (!context.Definition.IsSingleton) context.UnresolvedFailures.Resolve();
         OnIdle();
         ClearEvidence();

@@ -1,8 +1,9 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Tells the <see cref="UnresolvedFailureTracker"/> when a singleton task that has failed on this member runs well
-/// again on any member. A consumer group shows that by finishing a message, but a task never finishes one.
+/// Decides when a singleton task that has failed on this member works again on any member, and then tells the
+/// <see cref="UnresolvedFailureTracker"/> to stop reporting the failure. An ordinary handler proves that it works by
+/// finishing a message, but a singleton task has no messages to finish.
 /// </summary>
 internal sealed class SingletonFailureTracker(GroupContext context, HandlerCircuitBreaker failures)
 {

@@ -1,19 +1,22 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Remembers that the handler kept failing on this member, until a call succeeds on any member or the failed messages
-/// have left the queue or been postponed. Without this record, the member would stop reporting the failing handler
-/// whenever the work moves to another member. A member never reports a failure that it did not have itself.
+/// Remembers which messages the handler has failed on this member. Without this record, the member's status would stop
+/// reporting a failing handler whenever the work moves to another member. The failures are resolved when a call
+/// succeeds on any member, or when all those messages have left the queue or been postponed. Failures on other members
+/// are not tracked.
 /// </summary>
 /// <remarks>
-/// A singleton task is one message that is never finished, so <see cref="SingletonFailureTracker"/> decides when its
-/// failure is resolved.
+/// A singleton task is modelled as a single message that never leaves the queue, so
+/// <see cref="SingletonFailureTracker"/> decides when the task's failure is resolved.
 /// </remarks>
 internal sealed class UnresolvedFailureTracker(PendingWorkQueues queues)
 {
     private readonly HashSet<MessageId> _failed = []; // since the last success on any member
 
-    /// <summary>Whether this member has reported its failures as a problem, and they are not resolved yet.</summary>
+    /// <summary>
+    /// Whether the member's status has reported a failing handler, and the failures are not resolved yet.
+    /// </summary>
     public bool IsProblem { get; private set; }
 
     public bool HasFailures => _failed.Count > 0;
@@ -32,8 +35,13 @@ internal sealed class UnresolvedFailureTracker(PendingWorkQueues queues)
         IsProblem = false;
     }
 
-    /// <summary>Forgets the failed messages that have left the queue, for example as dead letters.</summary>
-    /// <param name="isReported">Whether the member reports a failing handler now.</param>
+    /// <summary>
+    /// Forgets the failed messages that have left the queue, for example as dead letters, and updates
+    /// <see cref="IsProblem"/>.
+    /// </summary>
+    /// <param name="isReported">
+    /// Whether the member's status reports a failing handler at present, judging by the member's own recent calls.
+    /// </param>
     public void Update(bool isReported)
     {
         _failed.RemoveWhere(id => queues.Find(id) is null);

@@ -10,9 +10,9 @@ internal sealed class GroupRecordBatcher(GroupContext context)
     public const int MaxBatch = 500;
 
     /// <summary>
-    /// A batch is sent as soon as its error texts total this many characters. The limit keeps the batch's record small:
-    /// JSON can take six bytes for each character, and a record is lost if it exceeds the topic's limit of 256 KiB, or
-    /// a peer's <c>max-message-size</c>.
+    /// A batch is sent as soon as the error texts of its failed attempts total this many characters. The batch becomes
+    /// one log record, which is lost if it exceeds the 256 KiB limit of the topic for group records, or a peer's
+    /// <c>max-message-size</c>. This limit is much lower, because JSON escaping can take six bytes for each character.
     /// </summary>
     private const int MaxErrorChars = 4_000;
 
@@ -43,7 +43,8 @@ internal sealed class GroupRecordBatcher(GroupContext context)
     }
 
     /// <summary>
-    /// Sets the outcome for the completion of a message. Call it just before that message is added to the batch.
+    /// Notes how a message has ended, such as succeeded or cancelled, for the record that reports it as finished. Call
+    /// this method just before <c>AddCompleted</c>, which may send that record at once.
     /// </summary>
     public void AddOutcome(MessageId id, MessageOutcome outcome) => _outcomes[id] = outcome;
 

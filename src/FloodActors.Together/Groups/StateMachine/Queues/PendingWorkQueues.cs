@@ -205,7 +205,7 @@ internal sealed class PendingWorkQueues
         }
     }
 
-    /// <summary>Keeps a message that is not in flight from starting before a time.</summary>
+    /// <summary>Delays a message until <paramref name="retryAt"/>. The message must not be in flight.</summary>
     public void Delay(WorkItem item, long retryAt)
     {
         (item.State, item.RetryAt) = (WorkItemState.Delayed, Math.Max(retryAt, 1));

@@ -3,8 +3,9 @@ using FloodActors.Topics;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Says which of a member's handlers gets a message, if any, given the message's type. The driver chooses the route
-/// once for each message. Messages of the same type share one <see cref="HandlerRoute"/>, to save memory.
+/// Says which of a member's handlers gets a message, if any, given the message's type. The member's
+/// <see cref="IGroupDriver"/> chooses the route once for each message. Messages of the same type share one
+/// <see cref="HandlerRoute"/> instance, to save memory.
 /// </summary>
 /// <param name="Decision">The decision of the chosen handler.</param>
 /// <param name="Handler">The index of that handler in the member; null if no handler can be chosen.</param>
