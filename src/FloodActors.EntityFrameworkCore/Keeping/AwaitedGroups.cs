@@ -3,9 +3,10 @@ using FloodActors.Together.Groups;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Lists the consumer groups that must finish a message before its outbox row is deleted. These are the flood's groups,
-/// and the <see cref="RememberedGroups"/> in the database. The class saves the flood's groups in the database, and
-/// creates in the flood any remembered group that the flood lacks.
+/// Lists the consumer groups that must finish a message before its outbox row is deleted. These are the groups that
+/// exist in the flood (the linked nodes), and those in the outbox database's list, <see cref="RememberedGroups"/>. The
+/// class adds the flood's groups to that list. It also creates in the flood any listed group that the flood lacks, so
+/// that the log retains that group's messages.
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="registered">The groups of this application's handler classes, which may not have started yet.</param>
@@ -19,25 +20,32 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
     private volatile ILookup<string, AwaitedGroup> _byTopic = Array.Empty<AwaitedGroup>().ToLookup(one => one.Topic);
 
     /// <summary>
-    /// The groups of the topics passed to <see cref="AddTopic"/>. Those are the topics for which this instance has seen
-    /// a row that stays in the outbox until its message is finished.
+    /// The awaited groups of the topics passed to <see cref="AddTopic"/>. A topic is passed when this instance finds
+    /// one of its messages in an outbox row that has been published or scheduled, but not yet deleted.
     /// </summary>
     public IEnumerable<AwaitedGroup> All =>
         _byTopic.Where(topic => _topics.Contains(topic.Key)).SelectMany(one => one);
 
-    /// <summary>Returns the groups as of the latest update. Any thread may call it.</summary>
+    /// <summary>
+    /// Returns the groups that must finish a topic's messages, as of the latest <see cref="UpdateAsync"/>. Any thread
+    /// may call this method.
+    /// </summary>
     public IEnumerable<AwaitedGroup> Of(string topic) => _byTopic[topic];
 
     public void AddTopic(string topic) => _topics.Add(topic);
 
     /// <summary>
-    /// Whether the flood holds a message outside its log for a group, as a dead letter or as a postponed message.
+    /// Whether the flood stores a separate copy of a message for a group, because the group has dead-lettered the
+    /// message or has postponed it until later. Such a copy remains after retention has deleted the log's entry.
     /// </summary>
     public bool HasCopy(AwaitedGroup group, MessageId id) =>
         _values.ContainsKey(ConsumerGroupKeyFormat.DeadLetter(group.Hash, id))
         || _values.ContainsKey(ConsumerGroupKeyFormat.Postponed(group.Hash, id));
 
-    /// <summary>Reads the groups that other instances have added to the database.</summary>
+    /// <summary>
+    /// Reads the database's list of groups again, because other instances may have added to it, and then calls
+    /// <see cref="UpdateAsync"/>.
+    /// </summary>
     public async Task RecallAsync(OutboxTable table, CancellationToken cancellation)
     {
         _remembered = await RememberedGroups.ReadAsync(table, cancellation).ConfigureAwait(false);
@@ -45,8 +53,9 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
     }
 
     /// <summary>
-    /// Reads the flood's groups, and creates the awaited groups that the flood lacks. The method uses the database only
-    /// if a group must be added to, or removed from, the <see cref="RememberedGroups"/>.
+    /// Rebuilds the list of awaited groups from the flood's current groups and the database's list as it was last read.
+    /// An awaited group that does not exist in the flood is created there. The method sends SQL only if a group must be
+    /// added to, or removed from, the database's list.
     /// </summary>
     public async Task UpdateAsync(OutboxTable table, CancellationToken cancellation)
     {
@@ -64,15 +73,16 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         ];
         var present = own.Union(_progress.Keys.Select(key => new GroupNameDto(key.Group, key.Topic)))
             .Where(name => name.Topic is not null).ToHashSet();
-        // Remove a deleted group from the database only if it was remembered no later than its deletion. Otherwise, an
-        // instance of another flood may have added the group again since the deletion.
+        // When an operator has deleted a group from the flood, remove it from the database's list too. Keep an entry
+        // that is newer than the deletion, because an instance of another flood has then added the group again.
         var deleted = _remembered.Where(one => !present.Contains(one.Name) && DeletedAt(one.Name) >= one.SinceUnixMs)
             .Select(one => one.Name).ToList();
         var added = present.Where(name => _topics.Contains(name.Topic!)).Except(_remembered.Select(one => one.Name))
             .ToList();
         if (deleted.Count + added.Count > 0)
             _remembered = await RememberedGroups.ChangeAsync(table, added, deleted, cancellation).ConfigureAwait(false);
-        // A job's topic contains the name of its group, so rows can wait for that group before any worker has started.
+        // A background job's topic is named after the consumer group that runs the job. That group can therefore be
+        // created, and the job's rows kept for it, before any instance that runs the job has started.
         var absent = _topics.Where(topic => JobTopics.NameIn(topic) is not null)
             .Select(topic => new GroupNameDto(JobTopics.NameIn(topic)!, topic)).Where(name => DeletedAt(name) is null)
             .Union(_remembered.Select(one => one.Name)).Except(present).ToList();
@@ -96,10 +106,15 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
 /// <param name="Topic">The group's topic.</param>
 /// <param name="Name">The group's name.</param>
 /// <param name="IsOwn">Whether this application has a member of the group.</param>
-/// <param name="Progress">The group's checkpoints; null if it has none yet.</param>
+/// <param name="Progress">
+/// The group's checkpoints, which record the messages that it has finished; null if it has saved none yet.
+/// </param>
 internal sealed record AwaitedGroup(string Topic, string Name, bool IsOwn, GroupProgress? Progress)
 {
-    /// <summary>The name by which the group's records identify it.</summary>
+    /// <summary>
+    /// The id that names the group in the records that its members write to the log, such as the record that a message
+    /// is complete.
+    /// </summary>
     public string Id { get; } = GroupDefinition.IdOf(Topic, Name);
 
     public string Hash { get; } = ConsumerGroupKeyFormat.Hash(Topic, Name);

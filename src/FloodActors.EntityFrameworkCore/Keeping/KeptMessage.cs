@@ -4,7 +4,8 @@ using FloodActors.Together.Jobs;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// A published message whose outbox row has not been deleted yet, and the groups that are known to have finished it.
+/// Tracks a published message whose outbox row has not been deleted yet, and the consumer groups that are known to have
+/// finished the message. The row is deleted when all groups of the topic have finished it.
 /// </summary>
 internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTimeOffset trackedAt)
 {
@@ -19,16 +20,18 @@ internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTi
     public DateTimeOffset TrackedAt => trackedAt;
 
     /// <summary>
-    /// The request to schedule the message, which the row still holds although the scheduler has already published the
-    /// message. Null if the row holds the plain message, as it does after <see cref="RowKeeper"/> has rewritten it.
+    /// For a scheduled message that has become due and has been published, the scheduling request that its row still
+    /// contains. <see cref="RowKeeper"/> replaces that request in the row with the message itself, and then clears this
+    /// property. Null for a message that was never scheduled.
     /// </summary>
     public ScheduleChange? Change { get; set; }
 
-    /// <summary>The message in this node's log; null if it has not been found.</summary>
+    /// <summary>The message's position and metadata in this node's log; null if it has not been found there.</summary>
     public LoggedMessage? Logged { get; set; }
 
     /// <summary>
-    /// True if the log has been searched for the message without success, so that only new entries need to be read.
+    /// True if the log's existing entries are known not to contain the message. Later searches for it then read only
+    /// the entries that have been appended since.
     /// </summary>
     public bool IsSearched { get; set; }
 
@@ -39,8 +42,9 @@ internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTi
     }
 
     /// <summary>
-    /// Whether the group's completion record or checkpoint shows that it has finished the message, or the message is
-    /// older than the time from which the group reads. A dead-lettered message is not finished.
+    /// Whether a group needs the message no longer. That is so if the group has reported the message as complete, in a
+    /// log record or in a checkpoint, or if the group is set to start reading after the message's time. A message that
+    /// the group has dead-lettered is not finished.
     /// </summary>
     public bool IsFinishedIn(AwaitedGroup group) => _finishedIn.Contains(group.Id)
         || group.Progress?.Finished.Contains(id, Logged?.SequenceId ?? id) == true

@@ -5,7 +5,8 @@ using FloodActors.Together.Jobs;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Finds the messages of published outbox rows in the node's log, and the groups' records that complete those messages.
+/// Searches the node's log for the messages of published outbox rows, and for their completion records. A consumer
+/// group appends such a record to the log when it has finished a message.
 /// </summary>
 internal sealed class KeptMessageLogReader(Flood flood)
 {
@@ -14,7 +15,9 @@ internal sealed class KeptMessageLogReader(Flood flood)
     private readonly RunningNodeLogReader _log = flood.CreateLogReader();
     private long? _readUpTo;
 
-    /// <summary>Removes from the set the id of each message that the log holds before the given position.</summary>
+    /// <summary>
+    /// Removes from <c>ids</c> the id of each message that is in the log before the position <c>before</c>.
+    /// </summary>
     public async Task RemoveLoggedAsync(HashSet<MessageId> ids, long before, CancellationToken cancellation)
     {
         var (first, _) = await _log.GetBoundsAsync(cancellation).ConfigureAwait(false);
@@ -22,9 +25,9 @@ internal sealed class KeptMessageLogReader(Flood flood)
     }
 
     /// <summary>
-    /// Sets each message's location in the log, and notes which groups have completed it. The method reads the entries
-    /// that were added since the previous call. It searches older entries only for messages that it has not looked for
-    /// before.
+    /// Sets each message's location in the log, and notes which groups have completed the message. The method reads the
+    /// log entries that were appended since the previous call. It searches older entries only for messages that no
+    /// earlier call has searched for.
     /// </summary>
     /// <returns>The position of the oldest message in the log.</returns>
     public async Task<long> UpdateAsync(
@@ -37,8 +40,9 @@ internal sealed class KeptMessageLogReader(Flood flood)
         await SearchAsync(wanted, known, end, OnFound, cancellation).ConfigureAwait(false);
         wanted.RemoveWhere(id => messages[id].IsSearched);
         await SearchAsync(wanted, first, known, OnFound, cancellation).ConfigureAwait(false);
-        // A dead letter or a postponed message can be completed after retention has deleted it from the log. If a
-        // message was not found, its completion record can therefore be anywhere.
+        // A completion record follows its message in the log, so the search for records normally starts at the earliest
+        // message just found. A group can also complete its dead-lettered or postponed copy of a message that retention
+        // has deleted from the log. If a message was not found, search the whole log for records.
         if (wanted.Count > 0) recordsFrom = first;
         var groupIds = groups.Select(group => group.Id).ToHashSet();
         if (messages.Count > 0)
@@ -73,7 +77,10 @@ internal sealed class KeptMessageLogReader(Flood flood)
         }
     }
 
-    /// <summary>Searches a range from its end, and removes the ids that it finds from the set.</summary>
+    /// <summary>
+    /// Searches the log backwards from <c>before</c> to <c>first</c> for the wanted messages. Each message that is
+    /// found is removed from <c>wanted</c>, and passed to <c>onFound</c>.
+    /// </summary>
     private async Task SearchAsync(
         HashSet<MessageId> wanted, long first, long before, Action<FloodMessage> onFound,
         CancellationToken cancellation)

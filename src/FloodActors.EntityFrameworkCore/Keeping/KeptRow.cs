@@ -4,8 +4,8 @@ using FloodActors.Nodes;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Identifies a row without holding its message. The creation time is a part of the key, because a restored database
-/// assigns the same ids to other rows.
+/// Identifies an outbox row without holding its message. The key includes the creation time, because a database that is
+/// restored from a backup gives ids that were already used to new rows.
 /// </summary>
 internal readonly record struct RowKey(long Id, long CreatedAtUnixMs)
 {
@@ -20,15 +20,18 @@ internal readonly record struct RowKey(long Id, long CreatedAtUnixMs)
 internal enum KeptRowState
 {
     /// <summary>
-    /// The row's message has been published. The publisher was this flood (the linked nodes), or an unlinked or
-    /// earlier one that has used the same database.
+    /// The row's message has been published, either by this flood (the linked nodes) or by another flood that uses, or
+    /// has used, the same database.
     /// </summary>
     Published,
 
     /// <summary>The row schedules a message, which waits for its due time.</summary>
     Scheduled,
 
-    /// <summary>The row schedules or cancels a message, but this flood's schedule does not reflect that yet.</summary>
+    /// <summary>
+    /// The row schedules or cancels a message, but that request has not been applied to this flood's schedule (its set
+    /// of messages that wait for a due time).
+    /// </summary>
     Unapplied,
 
     /// <summary>
@@ -40,9 +43,9 @@ internal enum KeptRowState
 
 /// <summary>
 /// A decoded outbox row. With <c>KeepUntilFinished</c>, a row is kept in the table after the relay has published it,
-/// until its work is finished.
+/// until every consumer group of its topic has finished the message.
 /// </summary>
-/// <param name="Key">The row.</param>
+/// <param name="Key">Identifies the row.</param>
 /// <param name="Topic">The topic of the row's message.</param>
 /// <param name="Id">The id of the message that the row publishes, now or later; null for a cancellation.</param>
 /// <param name="Change">The row's request to schedule or cancel a message; null for a plain message.</param>
@@ -68,7 +71,10 @@ internal sealed record KeptRow(RowKey Key, string Topic, MessageId? Id, Schedule
 
     public static string TopicOf(byte[] header) => MessageHeader.TextOf(MessageHeader.TopicOf(header)) ?? "";
 
-    /// <summary>Returns the row's state, and its entry in the schedule. Call it on the node's thread.</summary>
+    /// <summary>
+    /// Returns the row's state and, if the row's message is waiting for its due time, that scheduled message. Call this
+    /// method on the node's thread, because it reads the node's state.
+    /// </summary>
     public (KeptRowState State, ScheduledMessage? Waiting) StateIn(Node node)
     {
         if (Change is not { } change) return (KeptRowState.Published, null);

@@ -1,29 +1,38 @@
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>A summary of the outbox rows that have been published or scheduled, and whose work is unfinished.</summary>
-/// <param name="Count">Their number.</param>
+/// <summary>
+/// A summary of the outbox rows whose messages have been published or scheduled, but which stay in the table because a
+/// consumer group has yet to finish them.
+/// </summary>
+/// <param name="Count">The number of such rows.</param>
 /// <param name="Groups">The number of published rows that each group has not finished.</param>
-/// <param name="Problem">What needs an operator, as the end of a sentence about the outbox; otherwise null.</param>
+/// <param name="Problem">
+/// A problem that an operator must resolve, or null. The text is a predicate whose subject is the outbox, such as
+/// "keeps 3 rows for the group ...".
+/// </param>
 internal sealed record KeptRowReport(
     int Count, IReadOnlyList<(string Topic, string Name, int Rows)> Groups, string? Problem);
 
-/// <summary>Counts the rows that wait for each group, and names the groups that hold rows up.</summary>
+/// <summary>
+/// Counts the published outbox rows that each consumer group has not finished, and describes the groups that have kept
+/// rows from being deleted for too long.
+/// </summary>
 internal sealed class KeptRowReporter(Flood flood)
 {
     internal static readonly TimeSpan StallThreshold = TimeSpan.FromMinutes(5);
 
     /// <summary>
-    /// The minimum time between two queries for the groups' status. A report follows every sweep (the pass that deletes
-    /// finished rows), but the status of a group without members must be read from the log, which is too slow to do
-    /// that often.
+    /// The minimum time between two queries for the groups' status. A report is made about every second, after each
+    /// pass that deletes finished rows. Querying the status that often would cost too much, because the status of a
+    /// group without running members is computed by reading the log.
     /// </summary>
     private const long StatusIntervalMs = 5_000;
 
     private IReadOnlyList<GroupStatus> _statuses = [];
     private long _nextStatusAt;
 
-    /// <param name="rows">The rows after a sweep.</param>
-    /// <param name="groups">Their groups.</param>
+    /// <param name="rows">The rows that remain after the finished ones have been deleted.</param>
+    /// <param name="groups">The consumer groups that must finish those rows' messages.</param>
     /// <param name="firstPosition">The position of the oldest message in the log.</param>
     /// <param name="cancellation">Cancels the wait for the groups' status.</param>
     public async Task<KeptRowReport> ReportAsync(
@@ -54,8 +63,9 @@ internal sealed class KeptRowReporter(Flood flood)
     }
 
     /// <summary>
-    /// Describes why a group delays the deletion of rows, or returns null. A backlog in a group of this application,
-    /// and dead letters in any group, do not count as problems here, because the groups report those themselves.
+    /// Describes why a group delays the deletion of rows, or returns null if there is nothing to report. A backlog is
+    /// reported only for a group that has no member in this application, and dead letters are never reported. A group's
+    /// own members already report those conditions.
     /// </summary>
     private string? Describe(AwaitedGroup group, int rows, int outOfLog)
     {
@@ -83,8 +93,9 @@ internal sealed class KeptRowReporter(Flood flood)
         public bool HasOld { get; set; }
 
         /// <summary>
-        /// The number of rows that have waited that long, and whose messages the group can no longer get: the message
-        /// has left the log, and the group holds it neither as a dead letter nor as a postponed message.
+        /// The number of unfinished rows that have been tracked for at least the <see cref="StallThreshold"/>, and
+        /// whose messages the group can no longer get: retention has deleted the message from the log, and the group
+        /// has neither a dead-lettered nor a postponed copy.
         /// </summary>
         public int OutOfLog { get; set; }
     }

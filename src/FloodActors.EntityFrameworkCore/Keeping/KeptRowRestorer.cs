@@ -4,22 +4,26 @@ using FloodActors.Together.Groups;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Finds the kept rows (published, but not finished) whose messages this flood lacks, as after the loss of its stores.
-/// A row that is due is marked as new again, so the relay publishes it in the order of the ids. The other rows return
-/// to the schedule afterwards. A new restorer is created whenever this node acquires the <see cref="OutboxLease"/>,
-/// which lets only one flood handle the outbox's work.
+/// Recovers messages from their outbox rows, for example after the nodes have lost their stores. It checks the kept
+/// rows, which are published but stay in the table until their messages are handled, for messages that this flood
+/// lacks. Such a row is marked as new again, so that the relay publishes it again. A message that is scheduled for
+/// later is instead put back into the schedule by <see cref="RescheduleAsync"/>. A new restorer is created whenever
+/// this node acquires the <see cref="OutboxLease"/>, which lets only one flood handle the outbox's work.
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="table">The table.</param>
 /// <param name="outbox">The <see cref="FloodOutboxIdentity.Value"/>.</param>
 internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbox)
 {
-    /// <summary>One search of the log looks for this many messages.</summary>
+    /// <summary>
+    /// <see cref="RestoreAsync"/> collects about this many possibly missing messages before it searches the log for all
+    /// of them at once.
+    /// </summary>
     private const int MaxCandidates = 50_000;
 
     /// <summary>
-    /// A message that becomes due within this time is treated as due already, because restoring a full schedule can
-    /// take that long.
+    /// A scheduled message that is due within this time is restored together with the overdue ones. It could be late if
+    /// it waited for <see cref="RescheduleAsync"/>, which can take this long for a full schedule.
     /// </summary>
     private static readonly TimeSpan DueSoon = TimeSpan.FromMinutes(2);
 
@@ -29,7 +33,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
 
     /// <summary>
     /// Returns whether the flood has the message of the newest published row. Rows are published in order, so the flood
-    /// then probably has all earlier messages too. In that case, new rows need not wait for <see cref="RestoreAsync"/>.
+    /// then probably has all earlier messages too. In that case, the relay may publish new rows without waiting for
+    /// <see cref="RestoreAsync"/> to finish.
     /// </summary>
     public async Task<bool> HasNewestAsync(CancellationToken cancellation)
     {
@@ -44,12 +49,12 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     }
 
     /// <summary>
-    /// Reads all rows, from the newest, and restores those whose messages the flood lacks. Returns their number,
-    /// including the rows that are left to <see cref="RescheduleAsync"/>.
+    /// Reads all rows, newest first, and finds the published rows whose messages the flood lacks. Each of those is
+    /// either marked as new or noted for <see cref="RescheduleAsync"/>. Returns how many were found.
     /// </summary>
     /// <param name="isRelayWaiting">
-    /// Whether the relay starts only after this call. If so, the call may also delete an unpublished row that a later
-    /// row cancels or replaces.
+    /// Whether the relay starts only after this call. If so, the call may also delete a row that the relay has not
+    /// published yet, when a later row cancels or replaces that row's scheduled message.
     /// </param>
     /// <param name="cancellation">Cancels the pass. The next holder of the lease repeats it.</param>
     public async Task<long> RestoreAsync(bool isRelayWaiting, CancellationToken cancellation)
@@ -70,8 +75,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
                 if (isReplaced && (isKept || isRelayWaiting)) replaced.Add(decoded);
                 else if (isKept) kept.Add(decoded);
             }
-            // Delete a row that a later row cancels or replaces. If its message is overdue, the scheduler would
-            // otherwise publish it before the relay reaches the later row.
+            // Delete a row whose scheduled message a later row cancels or replaces. If the relay published both rows
+            // instead, and the message were overdue, it could be delivered before the relay reached the later row.
             var obsolete = await flood.Invoke(node => replaced
                 .FindAll(row => row.StateIn(node).State == KeptRowState.Unapplied && row.Id is { } id
                     && !node.State.HasSeen(id))).ConfigureAwait(false);
@@ -80,9 +85,10 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             if (hasMore && candidates.Count < MaxCandidates) continue;
             var lacking = await FindLackingAsync(candidates, cancellation).ConfigureAwait(false);
             var soon = flood.ScheduleTicks + DueSoon.Ticks;
-            // While the relay runs, it may apply a later row with the same schedule id at any moment. If an earlier
-            // row were then marked as new, the relay would conclude that it had committed last, and would let it win.
-            // Leave every row that schedules or cancels a message to RescheduleAsync, which takes turns with the relay.
+            // If the relay is already running, leave every row that schedules or cancels a message to RescheduleAsync,
+            // whose batches never overlap the relay's. Marking such a row as new would be unsafe, because the relay may
+            // just have applied a later row for the same schedule id. The relay would take the earlier row for a
+            // transaction that had committed late, and would let it override the later row.
             var byIsRescheduled = lacking.ToLookup(
                 row => isRelayWaiting ? row.DueTicks > soon : row.DueTicks > 0 || row.Id is null);
             _toReschedule.UnionWith(byIsRescheduled[true].Select(row => row.Key.Id));
@@ -94,10 +100,13 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     }
 
     /// <summary>
-    /// Updates the schedule from the rows that <see cref="RestoreAsync"/> has left, while the relay runs. The rows
-    /// are not marked as new, because the relay would then have to publish next month's reminders before any new job.
+    /// Applies to the schedule the rows that <see cref="RestoreAsync"/> has noted, each of which schedules or cancels a
+    /// message. The method runs concurrently with the relay. It applies the rows itself, because the relay would have
+    /// to publish them all, even those due next month, before it reached any newer row.
     /// </summary>
-    /// <param name="keeper">The running relay's keeper.</param>
+    /// <param name="keeper">
+    /// Provides the rows' headers, and keeps this method's batches from overlapping the relay's.
+    /// </param>
     /// <param name="cancellation">Cancels the pass. The next holder of the lease repeats it.</param>
     public async Task RescheduleAsync(RowKeeper keeper, CancellationToken cancellation)
     {
@@ -126,9 +135,9 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         var replaced = rows.FindAll(
             row => latest[row]?.Row is { } other && other.Outbox == outbox && other.Id > row.Id);
         await DeleteAsync(replaced, cancellation).ConfigureAwait(false);
-        // Mark the remaining rows as new, so that the relay handles them. For each of them, either the schedule has
-        // another version of the message, and the relay chooses between the two, or the node has not accepted the
-        // message, and the relay tries again and reports any rejection.
+        // Mark as new the rows that were neither applied nor deleted above, so that the relay handles them. There are
+        // two cases. If the schedule already has an entry for the row's schedule id, the relay decides whether the row
+        // overrides it. If the node did not accept the row, the relay tries again and reports any rejection.
         var applied = unknown.Zip(results).Where(pair => pair.Second is Appended).Select(pair => pair.First);
         await ResetAsync([.. rows.Except(replaced).Except(applied)], cancellation).ConfigureAwait(false);
         return _toReschedule.Count > 0;
@@ -147,15 +156,17 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         [.. rows.Select(row => row.Key.ToRow())];
 
     /// <summary>
-    /// Returns the rows whose messages the node has not scheduled, and whose ids it has not seen recently.
+    /// Returns the rows whose messages may be missing, judging only by the node's memory: the message is not waiting in
+    /// the schedule, and its id is not among the recent ids that the node remembers for deduplication.
     /// </summary>
     private Task<List<KeptRow>> FindUnknownAsync(List<KeptRow> rows) => flood.Invoke(node => rows
         .Where(row => row.StateIn(node).State switch
         {
             KeptRowState.Scheduled => false,
-            // Apply the row again if the schedule's entry that supersedes it comes from an earlier row of this outbox,
-            // because the later row must win. A wrong clock can give the earlier row a higher version, and a flood that
-            // regains the lease may still have that row's entry.
+            // Void means that the schedule has a higher version for this row's schedule id. Restore the row anyway if
+            // that version comes from an earlier row of this outbox, because the later row must win. The case arises if
+            // a wrong clock gave the earlier row the higher version, and this flood still has that row's entry from a
+            // previous time when it held the outbox's lease.
             KeptRowState.Void => row.Id is not null
                 && node.State.Keys.FindLatest(row.Change!)!.Row is { } other && other.Outbox == outbox
                 && other.Id < row.Key.Id,
@@ -164,8 +175,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         .Select(row => row with { Change = null }).ToList());
 
     /// <summary>
-    /// Returns the rows whose messages the flood does not hold: not in the log, not as a dead letter, and not as the
-    /// replicated copy of a postponed message.
+    /// Returns the rows whose messages are neither in the log nor stored as a consumer group's dead-lettered or
+    /// postponed copy. A cancellation's row has no message, and is always returned.
     /// </summary>
     private async Task<List<KeptRow>> FindLackingAsync(List<KeptRow> rows, CancellationToken cancellation)
     {

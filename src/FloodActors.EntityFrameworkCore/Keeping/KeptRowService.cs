@@ -6,19 +6,24 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The limits of an outbox with <c>KeepUntilFinished</c>. Only tests register other values.</summary>
-/// <param name="Lease">The periods of the lease.</param>
-/// <param name="MaxRowsPerTopic">See <see cref="KeptRowTracker"/>.</param>
+/// <param name="Lease">
+/// The timing of the <see cref="OutboxLease"/>, which lets only one flood handle the outbox's work.
+/// </param>
+/// <param name="MaxRowsPerTopic">
+/// The most published rows of one topic that <see cref="KeptRowTracker"/> tracks in memory.
+/// </param>
 /// <param name="MaxUnsweptRows">
-/// The relay pauses while this many published rows have not yet been seen by a sweep, the periodic pass that deletes
-/// finished rows.
+/// The most published rows that may be queued in memory for the next sweep, the periodic pass that deletes finished
+/// rows. The relay pauses at this limit.
 /// </param>
 internal sealed record KeptRowLimits(LeaseTiming Lease, int MaxRowsPerTopic = 50_000, int MaxUnsweptRows = 100_000);
 
 /// <summary>
-/// Implements <c>KeepUntilFinished</c> on one instance: a published row stays in the table until its work is finished.
-/// Only the holder of a lease in the outbox's database relays, so that only one flood handles that work. Whenever this
-/// instance acquires the lease, the service republishes the rows whose messages the flood lacks. It then runs the relay
-/// beside a loop that deletes finished rows.
+/// Implements <c>KeepUntilFinished</c> on one instance: a published row stays in the table until every consumer group
+/// of its topic has finished the message. Only the instance that holds a lease in the outbox's database runs the relay,
+/// so that only one flood (a set of linked nodes) handles the outbox's messages. Whenever this instance acquires the
+/// lease, the service republishes the rows whose messages its flood lacks. It also runs the relay, and a loop that
+/// deletes finished rows.
 /// </summary>
 internal sealed class KeptRowService
 {
@@ -53,16 +58,17 @@ internal sealed class KeptRowService
     public OutboxFence Fence { get; }
 
     /// <summary>
-    /// True while this instance may be about to acquire the lease, and while it publishes the rows of unfinished work
-    /// again after acquiring the lease. The outbox is not idle during that time, although it may have no new rows.
+    /// True while this instance may be about to acquire the outbox's lease, and afterwards until it has republished the
+    /// rows whose messages its flood lacks. The outbox must not be reported as idle during that time, because it may
+    /// still publish messages even if the table has no new rows.
     /// </summary>
     public bool IsTakingOver =>
         !Lease.Known.IsCompleted || (!Fence.IsExcluded && (_isRestoring || !Fence.IsWorking));
 
     /// <summary>
-    /// Prepares this instance to read and to acquire the lease. It also records the consumer groups of this
-    /// application's handlers in the database, except those of recurring jobs. The lease's holder then keeps rows for
-    /// these groups, even if it runs a version of the application without those handlers.
+    /// Gives <see cref="Lease"/> the outbox's identity, and adds the consumer groups of this application's handlers,
+    /// except recurring jobs, to the list in the outbox's database. Whichever instance holds the lease then deletes no
+    /// row that these groups still need, even if it runs a version of the application without those handlers.
     /// </summary>
     public Task JoinAsync(long outbox, CancellationToken cancellation)
     {
@@ -81,7 +87,10 @@ internal sealed class KeptRowService
         where _registered.Contains(new(member.Definition.Name, member.Definition.Topic))
         select member.Lifetime).WaitAsync(deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
-    /// <summary>Relays whenever this instance holds the lease. Ends only with an exception.</summary>
+    /// <summary>
+    /// Acquires the outbox's lease, and runs <c>relay</c> until the lease is lost, in an endless loop. The method ends
+    /// only with an exception, such as that of a cancellation.
+    /// </summary>
     public async Task RunAsync(Func<RowKeeper, CancellationToken, Task> relay, CancellationToken cancellation)
     {
         try

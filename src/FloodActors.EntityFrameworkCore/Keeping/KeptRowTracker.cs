@@ -3,14 +3,17 @@ using FloodActors.Keys;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Holds an index in memory of the outbox rows whose work is unfinished, so that <see cref="RowKeeper"/> can find the
-/// finished ones. The index has no payloads. A row whose message waits for its due time is a reference to that waiting
-/// message. A row whose message has been published is a <see cref="KeptMessage"/>. Only the oldest published rows of
-/// each topic are indexed, and later rows are read from the table as those finish.
+/// Holds an in-memory index of the outbox rows whose messages are published or scheduled but not yet handled, so that
+/// <see cref="RowKeeper"/> can find the rows to delete. The index does not copy payloads. For a message that is not due
+/// yet, it refers to the node's <see cref="ScheduledMessage"/>. For a published message, it has a
+/// <see cref="KeptMessage"/>. To bound the memory, only the oldest published rows of each topic are indexed, and later
+/// rows are read from the table as those finish.
 /// </summary>
 /// <param name="flood">The flood.</param>
-/// <param name="groups">Gets each row's topic, so that it looks up the consumer groups of that topic.</param>
-/// <param name="maxPerTopic">The limit on the published rows of one topic.</param>
+/// <param name="groups">
+/// The list of consumer groups that must finish the messages. The tracker adds each row's topic to it.
+/// </param>
+/// <param name="maxPerTopic">The most published rows of one topic that the index holds.</param>
 internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxPerTopic)
 {
     private readonly Dictionary<ScheduledMessage, RowKey> _scheduled = [];
@@ -24,7 +27,10 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
 
     public int Count => _scheduled.Count + Published.Count;
 
-    /// <summary>Reads the kept rows of all topics, or those of one topic until the topic's limit is reached.</summary>
+    /// <summary>
+    /// Adds published and scheduled rows from the table to the index, starting at <c>fromId</c>. If a topic is given,
+    /// the method reads only that topic's rows, and stops when the index has the maximum number for the topic.
+    /// </summary>
     public async Task LoadAsync(OutboxTable table, string? topic, long fromId, CancellationToken cancellation)
     {
         await foreach (var rows in _reader.ReadKeptAsync(table, topic, fromId, cancellation).ConfigureAwait(false))
@@ -36,15 +42,16 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
 
     /// <summary>
     /// Adds the rows that the relay has just published, and updates the rows whose scheduled messages have been
-    /// published or cancelled. If a topic has untracked rows, and its tracked rows have fallen to half of the limit,
-    /// the method also reads more of them.
+    /// published or cancelled. If rows of a topic were left out because of the limit per topic, and the topic's indexed
+    /// rows have fallen to half of that limit, the method also loads the omitted rows, up to the limit.
     /// </summary>
     public async Task UpdateAsync(OutboxTable table, List<KeptRow> added, CancellationToken cancellation)
     {
         foreach (var chunk in added.Chunk(RowBatchReader.MaxRows))
             await AddAsync(chunk, isArriving: false).ConfigureAwait(false);
-        // Check the schedule after adding the new rows. A cancellation's row counts as finished at once, and this order
-        // finishes the row that it cancels in the same call, so the cancellation is never deleted first.
+        // Look for cancelled messages only after adding the new rows. A new row that cancels a message goes into
+        // Finished at once, and this loop then adds the cancelled message's row in the same call. The cancellation is
+        // thus never deleted first, which would let a recovery from the table schedule the message again.
         foreach (var chunk in _scheduled.Where(one => one.Key.IsSuperseded).ToList().Chunk(RowBatchReader.MaxRows))
         {
             await AddAsync([.. chunk.Select(one => RowOf(one.Key.Record, one.Value))], isArriving: true)
@@ -71,8 +78,9 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
 
     /// <param name="rows">The rows.</param>
     /// <param name="isArriving">
-    /// Whether the rows' messages have just left the schedule. A published message that this node has not seen is then
-    /// still on its way, so the log's older entries need not be searched for it.
+    /// Whether the rows' messages have just stopped waiting in the schedule. If the scheduler has published such a
+    /// message, and this node has not seen its id, the message has yet to reach this node. The log's existing entries
+    /// then need not be searched for it.
     /// </param>
     private async Task AddAsync(IReadOnlyList<KeptRow> rows, bool isArriving)
     {
@@ -87,12 +95,13 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
                 continue;
             }
             groups.AddTopic(row.Topic);
-            // A change that this flood has not applied may not be due. Leave it out, so that the sweep does not rewrite
-            // its row as a message that is due at once.
+            // RowKeeper takes a non-null Change to mean that the scheduled message has been published, and rewrites the
+            // row as a message without a due time. Clear Change if this flood has not applied the row to its schedule,
+            // because that message may not be due yet.
             if (waiting is null)
                 AddPublished(state == KeptRowState.Unapplied ? row with { Change = null } : row, id, isSearched);
-            // Delete a second row of the same message. EF Core inserts a row twice if it retries a commit whose result
-            // was lost.
+            // If another row already has the same scheduled message, have this duplicate deleted. EF Core inserts a row
+            // twice if it retries a commit that had succeeded, but whose acknowledgement was lost.
             else if (!_scheduled.TryAdd(waiting, row.Key) && _scheduled[waiting].Id != row.Key.Id)
                 Finished.Add(row.Key);
         }

@@ -13,21 +13,29 @@ internal sealed record LeaseHolder(
     [property: JsonPropertyName("term")] long Term, [property: JsonPropertyName("incarnation")] ulong Incarnation,
     [property: JsonPropertyName("instance")] string Instance);
 
-/// <summary>The periods of a lease, in milliseconds. Only tests replace the defaults.</summary>
+/// <summary>The timing of the outbox's lease, in milliseconds. Only tests replace the defaults.</summary>
 /// <param name="PollMs">The interval at which the holder renews the lease, and other instances read it.</param>
-/// <param name="ValidityMs">How long an instance trusts what it has read or written.</param>
-/// <param name="DurationMs">How long a lease must stay unchanged before another instance takes it.</param>
+/// <param name="ValidityMs">
+/// How long an instance relies on its latest read or write of the lease's row. After that, it treats the holder as
+/// unknown.
+/// </param>
+/// <param name="DurationMs">
+/// How long the lease's row must stay unchanged before another instance may take the lease from its holder.
+/// </param>
 internal sealed record LeaseTiming(int PollMs = 2_000, int ValidityMs = 10_000, int DurationMs = 15_000);
 
 /// <summary>
-/// What an instance knows about the lease, and what follows from that. All times are from that instance's monotonic
-/// clock, in milliseconds. The record has no clock, and performs no I/O.
+/// One instance's latest observation of the outbox's lease, and the rules that decide from it whether that instance may
+/// handle the outbox's work or acquire the lease. All times are from the instance's monotonic clock, in milliseconds.
+/// Callers pass the times in; the record reads no clock, and performs no I/O.
 /// </summary>
 /// <param name="Row">The lease's row.</param>
-/// <param name="IsInThisFlood">Whether the holder is this instance, or a node that it can reach.</param>
+/// <param name="IsInThisFlood">
+/// Whether the holder is this instance, or a node that this instance can reach over the flood's links.
+/// </param>
 /// <param name="ReadAt">The start time of the latest SQL statement that read or wrote the row.</param>
 /// <param name="UnchangedSince">The end time of the first SQL statement that saw the row's current version.</param>
-/// <param name="Timing">The periods.</param>
+/// <param name="Timing">The lease's intervals and timeouts.</param>
 internal sealed record LeaseView(
     Versioned<LeaseHolder> Row, bool IsInThisFlood, long ReadAt, long UnchangedSince, LeaseTiming Timing)
 {
@@ -37,9 +45,9 @@ internal sealed record LeaseView(
     public bool IsAvailable => Holder is null || ReadAt - UnchangedSince >= Timing.DurationMs;
 
     /// <summary>
-    /// Whether the row has been unchanged for two lease durations, which shows that no instance is trying to acquire
-    /// the lease. That happens while the relay is paused, or while the relay runs on an instance without
-    /// <c>KeepUntilFinished</c>.
+    /// Whether the lease's row has been unchanged for twice <see cref="LeaseTiming.DurationMs"/>. An instance that
+    /// wanted the lease would have taken it by then, so none is trying. That happens while the relay is paused, or
+    /// while the relay runs on an instance without <c>KeepUntilFinished</c>.
     /// </summary>
     private bool IsVacant => ReadAt - UnchangedSince >= 2 * Timing.DurationMs;
 
@@ -50,9 +58,10 @@ internal sealed record LeaseView(
     public bool IsExcluded(long now) => !IsFresh(now) || !(IsInThisFlood || IsAvailable);
 
     /// <summary>
-    /// Returns this view with the earlier view's <see cref="UnchangedSince"/> if the row has not changed. If the
-    /// earlier view is stale, as after a database outage, the time is not carried over. The holder then has a whole
-    /// lease duration to renew the lease before this instance may take it.
+    /// Returns this view, with the earlier view's <see cref="UnchangedSince"/> if the row's version is the same. If the
+    /// earlier view is older than <see cref="LeaseTiming.ValidityMs"/>, as after a database outage, the count starts
+    /// again instead. The holder, which may have had the same outage, then has a whole lease duration to renew the
+    /// lease before this instance may take it.
     /// </summary>
     public LeaseView After(LeaseView? earlier) =>
         earlier is not null && earlier.Row.Version == Row.Version && earlier.IsFresh(UnchangedSince)

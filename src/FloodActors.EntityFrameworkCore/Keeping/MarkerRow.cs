@@ -3,10 +3,10 @@ using Microsoft.EntityFrameworkCore;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// A permanent outbox row that shows since when only rows with finished work have been deleted. A relay without
-/// <c>KeepUntilFinished</c> also deletes rows whose work is unfinished, but it deletes in the order of the ids, and so
-/// deletes the marker before any later row. While the marker exists, a missing row with a higher id is therefore known
-/// to be finished.
+/// A special outbox row whose presence proves that every deleted row with a higher id had been handled. A relay with
+/// <c>KeepUntilFinished</c> deletes a row only after its message is handled, and never deletes the marker. A relay
+/// without that option deletes each row as soon as it is published. It works in the order of the ids, so it deletes the
+/// marker before any later row, and the proof then no longer applies.
 /// </summary>
 /// <remarks>
 /// The marker's content is the cancellation of a message that is never scheduled. A relay that does not know about

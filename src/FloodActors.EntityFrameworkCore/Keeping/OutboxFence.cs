@@ -6,17 +6,18 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Decides whether this node may handle a message of one outbox. Only the flood that holds the
-/// <see cref="OutboxLease"/> may do so, or any flood while nobody holds it. A message that was published since the
-/// current holder acquired the lease needs no query. For an older message, the fence checks that its outbox row still
-/// exists, because another flood may have finished or cancelled the message since.
+/// Decides whether this node may handle a message that came from one particular outbox. Only the flood (the set of
+/// linked nodes) that holds the <see cref="OutboxLease"/> may do so, or any flood while nobody holds the lease. If the
+/// lease's current holder is in this flood, and has published the message since acquiring the lease, no query is
+/// needed. Otherwise this class checks that the message's outbox row still exists, because another flood may have
+/// finished or cancelled the message, and deleted the row.
 /// </summary>
 internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, string name, ILogger logger)
     : IOutboxFence
 {
     /// <summary>
-    /// One query reads the ids of this many existing rows, starting at the row in question. Messages arrive roughly in
-    /// the order of their rows, so the cached result also serves the following messages.
+    /// A query for whether a row exists reads this many ids, starting at that row's id. Messages arrive roughly in the
+    /// order of their rows, so the cached ids also answer the checks of the following messages.
     /// </summary>
     private const int IdsPerQuery = 1000;
 
@@ -47,8 +48,8 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
 
     public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, PendingDelivery? delivery)
     {
-        // Wait briefly for the first read of the lease. The first messages after a start would otherwise be withheld,
-        // and delayed by a retry.
+        // Wait briefly for the first read of the lease. Without it, this method must answer Withhold, so the first
+        // messages after the process starts would be delayed until their next check.
         if (!lease.Known.IsCompleted)
             await lease.Known.WaitAsync(QueryTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (lease.View is not { } view) return FenceVerdict.Withhold;
@@ -79,8 +80,8 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
     private async ValueTask<bool> IsFinishedAsync(KeptRowMark mark, PendingDelivery? delivery)
     {
         var (id, now) = (mark.Row.Id, Environment.TickCount64);
-        // Use cached results only to conclude that a message is unfinished. Concluding that it is finished needs a new
-        // query, because a row that the cache lacks may have been committed since.
+        // Use the cached ids and groups only to conclude that a message is unfinished. Concluding that it is finished
+        // needs a new query, because a row that the cache lacks may have been committed after the cache was filled.
         if (_existing.FreshAt(now)?.Contains(id) == true) return false;
         if (_groups.FreshAt(now) is { } groups && !HasWaited(groups, mark, delivery)) return false;
         var isFinished = await database.UseAsync(async table =>
@@ -104,10 +105,12 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
     }
 
     /// <summary>
-    /// Returns whether the database already listed the delivery's consumer group when the message was published. Only
-    /// then did the row's deletion wait for that group, so that a missing row proves that the group has finished. A
-    /// group that was added later reads the log's history, and must get messages whose rows are gone. The result is
-    /// true if there is no delivery, which means that the scheduler is asking.
+    /// Returns whether the message's row could have been deleted only after the delivery's consumer group had finished
+    /// the message. Only then does a missing row justify skipping the message. The group must have been in the
+    /// database's list by the time the message was published, or by the time its relay acquired the lease
+    /// (<c>mark.Term</c>), whichever is later. A group that was listed afterwards must still get the old messages in
+    /// the log, although their rows are gone. The result is true if there is no delivery, which means that the
+    /// scheduler is checking a due message before publishing it.
     /// </summary>
     private static bool HasWaited(List<RememberedGroup> groups, KeptRowMark mark, PendingDelivery? delivery)
     {

@@ -4,9 +4,9 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// One instance's access to the lease in the outbox's database, which lets only one flood handle that outbox's work.
-/// Every instance watches the lease, and the one that runs its flood's relay tries to hold it. <see cref="LeaseView"/>
-/// has the rules.
+/// Reads, acquires and renews the lease in the outbox's database, which lets only one flood (a set of linked nodes)
+/// handle that outbox's work. Every instance reads the lease periodically. Only the instance that its flood has chosen
+/// to run the relay tries to acquire it. <see cref="LeaseView"/> decides when the lease is valid or available.
 /// </summary>
 internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTiming timing, string name, ILogger logger)
 {
@@ -17,13 +17,15 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
     private volatile LeaseView? _view;
     private volatile bool _isContending;
 
-    /// <summary>Null until the lease has been read.</summary>
+    /// <summary>This instance's latest observation of the lease; null until the lease has been read.</summary>
     public LeaseView? View => _view;
 
     /// <summary>Completes when <see cref="View"/> and <see cref="Outbox"/> have values.</summary>
     public Task Known => _known.Task;
 
-    /// <summary>The <see cref="FloodOutboxIdentity.Value"/>.</summary>
+    /// <summary>
+    /// The random number that identifies the outbox's database: <see cref="FloodOutboxIdentity.Value"/>.
+    /// </summary>
     public long Outbox { get; set; }
 
     public bool IsHeld(LeaseHolder holder) =>
@@ -39,7 +41,10 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
             if (!_isContending) await ReadAsync(cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Waits for the lease, and runs some work for as long as the lease can be renewed.</summary>
+    /// <summary>
+    /// Waits until this instance has acquired the lease, and then runs <c>work</c> while renewing the lease. If the
+    /// lease is lost, the work is cancelled.
+    /// </summary>
     /// <param name="work">Runs until its token is cancelled. The lease is released after the work has ended.</param>
     /// <param name="cancellation">Ends the wait or the work.</param>
     public async Task HoldAsync(
@@ -91,8 +96,8 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
     /// <summary>Renews the lease periodically. Returns when another instance has taken the lease.</summary>
     private async Task RenewAsync(LeaseHolder holder, CancellationToken cancellation)
     {
-        // Do not cancel a renewal. The release is a compare-and-swap, and so must know the version that the last
-        // renewal has written.
+        // The write below ignores cancellation. Releasing the lease is a compare-and-swap on the row's version, and
+        // would fail if a cancelled renewal had changed that version without this instance learning of it.
         do await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false);
         while (_view is { } view && view.Holder == holder
             && await TryWriteAsync(view, holder, view.Row.Version + 1, CancellationToken.None).ConfigureAwait(false));
@@ -107,8 +112,8 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
             if (_view is { } view && view.Holder == holder)
                 await TryWriteAsync(view, holder: null, next: null, CancellationToken.None).ConfigureAwait(false);
         }
-        // The provider may throw any exception. Only log it, because the caller is in a finally block, where it would
-        // replace the exception that ended the work.
+        // The database provider may throw any exception. Log it without rethrowing, because this method is called from
+        // a finally block, where a new exception would hide the one that ended the work.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             logger.ReleaseFailed(name, OutboxMonitor.Describe(e));
@@ -124,7 +129,8 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
             state => state.ReadAsync(RowName, OutboxStateJson.Default.LeaseHolder, cancellation), cancellation)
             .ConfigureAwait(false);
         var isInThisFlood = row.Value is { } holder && await CanReachAsync(holder).ConfigureAwait(false);
-        // Discard this result if a concurrent read or write that began no earlier has already set the view.
+        // Keep the current view if it comes from a concurrent read or write that began at the same time as this read,
+        // or later. This read's result may be the older one.
         lock (_gate) return _view?.ReadAt >= started ? _view : Observe(row, isInThisFlood, started);
     }
 

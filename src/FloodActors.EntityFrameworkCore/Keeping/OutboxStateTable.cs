@@ -37,8 +37,8 @@ internal sealed class OutboxStateTable(DbContext context)
     }
 
     /// <summary>
-    /// Returns the row's new version, or null if the row no longer has the expected one. The new version is random
-    /// unless <c>next</c> specifies it.
+    /// Writes a row if its version is still <c>expected</c>, or inserts the row if <c>expected</c> is null. Returns the
+    /// new version, or null if another writer came first. The new version is <c>next</c>, or else a random number.
     /// </summary>
     public async Task<long?> TryWriteAsync<T>(
         string name, long? expected, T value, JsonTypeInfo<T> type, CancellationToken cancellation, long? next = null)
@@ -72,7 +72,10 @@ internal sealed class OutboxStateTable(DbContext context)
     }
 }
 
-/// <summary>The values of <see cref="FloodOutboxState"/>. Later releases must be able to read them.</summary>
+/// <summary>
+/// Serializes the JSON values of the <see cref="FloodOutboxState"/> rows. These values stay in the database across
+/// upgrades, so later releases must be able to read their format.
+/// </summary>
 [JsonSerializable(typeof(LeaseHolder))]
 [JsonSerializable(typeof(List<RememberedGroup>))]
 [JsonSerializable(typeof(JobScheduleDto))]

@@ -4,9 +4,9 @@ using FloodActors.Together.Recurring;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Saves a recurring job's schedule, which includes its last and next due times, in the outbox's database whenever no
-/// due occurrence is left to run. A flood that takes over continues from the saved times. It therefore runs the latest
-/// occurrence that has become due since, and repeats none from before the save.
+/// Saves each recurring job's last and next due times in the outbox's database, whenever all of the job's due runs are
+/// complete. Another flood that takes over the outbox's work continues from the saved times. That flood therefore
+/// repeats no run from before the save, and starts only the latest of the runs that have become due since.
 /// </summary>
 internal sealed class RecurringProgressSaver(Flood flood)
 {
@@ -25,8 +25,9 @@ internal sealed class RecurringProgressSaver(Flood flood)
             var schedule = stored with { OwedSince = null };
             if (_saved.GetValueOrDefault(job) == schedule) continue;
             var saved = await ReadAsync(table, job, cancellation).ConfigureAwait(false);
-            // Never overwrite a saved schedule whose last occurrence is later. This flood can be out of date if it has
-            // lost and regained the outbox's lease, because another flood ran the job in between.
+            // Never overwrite a saved schedule whose last due time is later than this flood's. This flood's schedule
+            // can be out of date if another flood held the outbox's lease for a while, and ran the job during that
+            // time.
             if (saved.Value?.Last > schedule.Last || await table.State.TryWriteAsync(
                 RowNameOf(job), saved.Version, schedule, OutboxStateJson.Default.JobScheduleDto, cancellation)
                 .ConfigureAwait(false) is not null) _saved[job] = schedule;
@@ -34,8 +35,8 @@ internal sealed class RecurringProgressSaver(Flood flood)
     }
 
     /// <summary>
-    /// The row's name contains a hash, because some collations would treat two jobs as one if their names differ only
-    /// in case.
+    /// Returns the name of a job's row in the state table. The name includes a hash of the job's name, because a
+    /// case-insensitive collation would otherwise give one row to two jobs whose names differ only in case.
     /// </summary>
     private static string RowNameOf(string job) => $"recurring {job} {ConsumerGroupKeyFormat.Hash(null, job)}";
 }

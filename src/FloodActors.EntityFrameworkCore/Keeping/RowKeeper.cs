@@ -4,9 +4,10 @@ using FloodActors.Together.Groups;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Keeps published outbox rows in the table until their work is finished; a periodic sweep then deletes them. A keeper
-/// lives for as long as this instance holds the <see cref="OutboxLease"/>, which lets only one flood handle the
-/// outbox's work. The relay may call the keeper while a sweep runs. See docs/internals/kept-rows.md.
+/// Keeps published outbox rows in the table until every consumer group of the topic has finished the row's message. The
+/// periodic <see cref="SweepAsync"/> then deletes them. An object of this class lives for as long as this instance
+/// holds the <see cref="OutboxLease"/>, which lets only one flood handle the outbox's work. The relay may call the
+/// object while a sweep runs. See docs/internals/kept-rows.md.
 /// </summary>
 internal sealed class RowKeeper : IDisposable
 {
@@ -40,13 +41,16 @@ internal sealed class RowKeeper : IDisposable
 
     public FencingToken Token { get; }
 
-    /// <summary>Whether the relay may publish another batch. Otherwise new rows wait in the table.</summary>
+    /// <summary>
+    /// Whether the relay may publish another batch: this instance still holds the lease, and the queue of published
+    /// rows for the next sweep is below its limit. Otherwise new rows wait in the table.
+    /// </summary>
     public bool AcceptsRows => _lease.IsHeld(_holder) && _added.Count < _maxUnswept;
 
     /// <summary>
-    /// Runs one batch of the relay or of <see cref="KeptRowRestorer.RescheduleAsync"/>, and no other batch meanwhile.
-    /// Both look up a reminder in the schedule, and then change it. If they overlapped, the restorer could put back a
-    /// reminder that the relay has just cancelled.
+    /// Runs one batch of the relay or of <see cref="KeptRowRestorer.RescheduleAsync"/> under a lock that excludes other
+    /// batches. Both callers look up a scheduled message, and then change it. Without the lock, <c>RescheduleAsync</c>
+    /// could schedule a message again that the relay has just cancelled.
     /// </summary>
     public async Task<bool> InTurnAsync(Func<Task<bool>> batch, CancellationToken cancellation)
     {
@@ -69,15 +73,17 @@ internal sealed class RowKeeper : IDisposable
         ScheduleRowSequencer.HeaderOf(row, _lease.Outbox), new(new(_lease.Outbox, row.Id), _holder.Term));
 
     /// <summary>
-    /// Whether a row will stay in the table until a consumer group or the scheduler has handled its message. If so, the
-    /// message can be restored from the row, and the relay need not wait until a peer has stored the message too.
+    /// Whether a row will stay in the table until a consumer group or the scheduler has handled its message. That is
+    /// false for a cancellation, and for an unscheduled message whose topic has no group. If it is true, a lost message
+    /// can be restored from the row, so the relay need not wait until a peer has stored the message too.
     /// </summary>
     public bool OutlivesMessage(FloodOutboxMessage row) => ReservedTopics.IsScheduled(row.Header)
         ? !MessageHeader.IsRemoval(row.Header) : _groups.Of(KeptRow.TopicOf(row.Header)).Any();
 
     /// <summary>
-    /// Marks published rows as kept, so that they stay in the table until their work is finished. The call cannot be
-    /// cancelled, because the next holder of the lease would publish unmarked rows a second time.
+    /// Marks rows in the table as published, so that they stay there until their messages are handled. The method takes
+    /// no cancellation token, because if the marking were interrupted, the next holder of the lease would publish those
+    /// rows a second time.
     /// </summary>
     public async Task KeepAsync(OutboxTable table, FloodOutboxMessage[] rows)
     {
@@ -86,7 +92,10 @@ internal sealed class RowKeeper : IDisposable
         foreach (var row in rows) _added.Enqueue(KeptRow.Of(_flood, row));
     }
 
-    /// <summary>Reads the rows that earlier holders of the lease have kept. Call it before the first sweep.</summary>
+    /// <summary>
+    /// Starts tracking the rows that earlier holders of the lease have published but not yet deleted, and reads the
+    /// database's list of consumer groups. Call this method before the first sweep.
+    /// </summary>
     public async Task LoadAsync(OutboxTable table, CancellationToken cancellation)
     {
         await _rows.LoadAsync(table, topic: null, long.MinValue, cancellation).ConfigureAwait(false);
@@ -98,8 +107,9 @@ internal sealed class RowKeeper : IDisposable
     /// </summary>
     /// <param name="table">The table.</param>
     /// <param name="isLast">
-    /// Whether this is the last sweep before the lease is released. If so, the sweep does not wait for groups that are
-    /// still starting, unless a row's topic has no group yet.
+    /// Whether this is the last sweep before the lease is released. Other sweeps treat no message as finished while the
+    /// application or a consumer group is starting, because a group that needs the message may not exist yet. The last
+    /// sweep cannot wait, and applies that rule only to topics without any group.
     /// </param>
     /// <param name="cancellation">Cancels the sweep.</param>
     public async Task<KeptRowReport> SweepAsync(OutboxTable table, bool isLast, CancellationToken cancellation)
@@ -128,8 +138,8 @@ internal sealed class RowKeeper : IDisposable
     private async Task WriteAsync(OutboxTable table, CancellationToken cancellation)
     {
         await RewriteAsync(table, cancellation).ConfigureAwait(false);
-        // Delete in the order of the ids. A crash then cannot leave a scheduled message's row without the later row
-        // that cancels it.
+        // Delete in the order of the ids, so that a scheduled message's row goes before the later row that cancels it.
+        // If a crash left only the earlier row, a recovery from the table would schedule the message again.
         foreach (var chunk in _rows.Finished.OrderBy(row => row.Id).Chunk(RowBatchReader.MaxRows))
             await table.DeleteAsync([.. chunk.Select(row => row.ToRow())], cancellation).ConfigureAwait(false);
         _rows.Finished.Clear();
@@ -140,8 +150,9 @@ internal sealed class RowKeeper : IDisposable
     {
         var groups = _groups.Of(message.Topic);
         // Retention keeps a message in the log while any group still has to read it. If the message has left the log,
-        // and some groups hold it as a dead letter or a postponed message, the other groups must therefore be done with
-        // it. Mark those as finished, because retention may have deleted their completion records too.
+        // and some groups have a dead-lettered or postponed copy, every group without a copy must therefore have
+        // finished it. Mark the groups without a copy as finished here, because retention may also have deleted the log
+        // records in which they reported that.
         if (!message.IsInLog(firstPosition) && groups.Any(group => _groups.HasCopy(group, message.Id)))
             foreach (var group in groups.Where(group => !_groups.HasCopy(group, message.Id)))
                 message.OnFinished(group.Id);
@@ -149,9 +160,10 @@ internal sealed class RowKeeper : IDisposable
     }
 
     /// <summary>
-    /// Rewrites the row of a scheduled message as a plain message, once the scheduler has published it. If the nodes'
-    /// stores were lost, the row would otherwise be restored as a scheduled message, and a later row with the same
-    /// schedule id would replace it although its work is unfinished.
+    /// Once the scheduler has published a scheduled message, replaces the scheduling request in its row with the
+    /// message itself. Otherwise, after a loss of the nodes' stores, the row would put the message back into the
+    /// schedule. A later row with the same schedule id could then replace the message, which had already become due but
+    /// had not been handled.
     /// </summary>
     private async Task RewriteAsync(OutboxTable table, CancellationToken cancellation)
     {

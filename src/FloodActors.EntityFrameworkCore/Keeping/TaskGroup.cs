@@ -1,6 +1,6 @@
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Runs loops that are only useful together.</summary>
+/// <summary>Runs several long-running asynchronous loops concurrently, and stops all of them when one ends.</summary>
 internal static class TaskGroup
 {
     /// <summary>

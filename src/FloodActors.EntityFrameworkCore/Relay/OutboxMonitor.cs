@@ -44,8 +44,9 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
     public ForeignRowDetector? ForeignRows { get; set; }
 
     /// <summary>
-    /// The latest report on the published rows whose work is unfinished. It is null unless the outbox has
-    /// <c>KeepUntilFinished</c> and this instance holds the <see cref="OutboxLease"/>.
+    /// The latest report on the rows that are published, but stay in the table until their messages are handled. It is
+    /// null unless the outbox has <c>KeepUntilFinished</c> and this instance holds the <see cref="OutboxLease"/>, the
+    /// database lease that a relay needs with that option.
     /// </summary>
     public KeptRowReport? KeptRows { get; set; }
 

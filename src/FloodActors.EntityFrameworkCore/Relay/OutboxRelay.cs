@@ -10,15 +10,15 @@ namespace FloodActors.EntityFrameworkCore;
 /// has another id, and publishes the row again; deduplication makes that harmless.
 /// </remarks>
 /// <param name="flood">The flood.</param>
-/// <param name="name">The context's name.</param>
+/// <param name="name">The name of the application's <c>DbContext</c> type, for log messages.</param>
 /// <param name="sequencer">Orders the rows that schedule or cancel messages.</param>
 /// <param name="foreignRows">
-/// Detects rows that another flood has written. Null with <c>KeepUntilFinished</c>, where a lease in the database lets
-/// only one flood relay.
+/// Detects rows that another flood has written to the same table. Null with <c>KeepUntilFinished</c>, because a lease
+/// in the database then lets only one flood publish the table's rows.
 /// </param>
 /// <param name="keeper">
-/// Keeps published rows until their work is finished. Null without <c>KeepUntilFinished</c>, in which case the relay
-/// deletes them.
+/// Keeps published rows in the table until their messages have been handled. Null without <c>KeepUntilFinished</c>, in
+/// which case the relay deletes the rows after publishing them.
 /// </param>
 /// <param name="logger">Receives the warnings.</param>
 internal sealed class OutboxRelay(
@@ -51,9 +51,10 @@ internal sealed class OutboxRelay(
         var (stores, logEnd) =
             await flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next)).ConfigureAwait(false);
         if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
-        // Until _hasTakenOver is set, SelectDue also selects the rows that earlier runs of the relay have marked. With
-        // KeepUntilFinished, that query scans all rows of unfinished work, so skip it if a cheaper query finds no row
-        // of an earlier run.
+        // Until _hasTakenOver is set, SelectDue orders by id alone, so that the rejected or unreplicated rows of
+        // earlier relay runs are published in order with the new rows. With KeepUntilFinished, that order makes the
+        // database scan all published rows that are still in the table. Avoid the scan by setting the flag at once if
+        // earlier runs have left no rejected or unreplicated row.
         if (keeper is not null && !_hasTakenOver)
             _hasTakenOver = !await table.HasRowsOfOtherRunsAsync(_id, cancellation).ConfigureAwait(false);
         var (rows, hasMore) =

@@ -66,8 +66,9 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
                 + "published again. Change the setting on all nodes, or give the outbox its own named flood.");
 
     /// <summary>
-    /// Null unless the outbox has <c>KeepUntilFinished</c>. The host reads the property before any handler starts, so
-    /// the lazy creation cannot race.
+    /// The service that keeps published rows until their messages are handled; null unless the outbox has
+    /// <c>KeepUntilFinished</c>. The lazy creation needs no lock, because the host first reads this property during
+    /// startup, before any handler runs.
     /// </summary>
     private KeptRowService? Keeping =>
         KeepsRows ? field ??= new KeptRowService(root, Flood, _database, Name, _monitor) : null;
@@ -93,9 +94,9 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             _ = stopping.CancelAsync();
             // An unfinished batch is safe to repeat, so a database that does not answer gets little time.
             abandoning.CancelAfter(KeepsRows ? StopTimeoutWithLease : StopTimeout);
-            // With KeepUntilFinished, ignore the host's shutdown deadline, which a long job may already have used up.
-            // This instance still needs time to release its lease in the outbox's database, or the next instance could
-            // not relay until that lease had expired.
+            // With KeepUntilFinished, ignore the host's shutdown deadline, which may already have passed while the host
+            // waited for a running job. This instance still needs time to release its lease in the outbox's database.
+            // Otherwise no other instance could publish rows until that lease had expired.
             using (KeepsRows ? default : deadline.Register(abandoning.Cancel)) await running.ConfigureAwait(false);
         };
     }

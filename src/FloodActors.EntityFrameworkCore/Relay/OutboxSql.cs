@@ -76,7 +76,10 @@ internal sealed class OutboxSql(DbContext context)
         }
     }
 
-    /// <summary>Returns the SQL condition that a token is still valid, and adds its values to the arguments.</summary>
+    /// <summary>
+    /// Returns an SQL condition that is true only while the token's owner still holds the outbox's lease, which means
+    /// that the version of the lease's row is in the token's range. Adds the condition's parameters to the arguments.
+    /// </summary>
     private string LeaseCondition(FencingToken token, List<object> arguments)
     {
         const string Name = nameof(FloodOutboxState.Name), Version = nameof(FloodOutboxState.Version);

@@ -25,13 +25,18 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     public OutboxStateTable State => field ??= new OutboxStateTable(_context);
 
     /// <summary>
-    /// If this is set, an update or a deletion changes no row once the lease has been released or taken over.
+    /// Identifies this instance's hold on the <see cref="OutboxLease"/>, which lets only one flood handle the outbox's
+    /// work. If the token is set, updates and deletions of outbox rows have no effect once that lease has been released
+    /// or another instance has acquired it.
     /// </summary>
     public FencingToken? Token { get; set; }
 
     private OutboxSql Sql => field ??= new OutboxSql(_context);
 
-    /// <summary>The rows, for an update or a deletion. A query must use <see cref="ReadAsync"/>.</summary>
+    /// <summary>
+    /// The outbox rows, for an update or a deletion. If <see cref="Token"/> is set, the result is empty once the lease
+    /// is lost. To read rows, use <see cref="ReadAsync"/>, which ensures that only committed rows are returned.
+    /// </summary>
     private IQueryable<FloodOutboxMessage> Rows
     {
         get
@@ -137,13 +142,17 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     }
 
     /// <summary>
-    /// Selects the rows that are new, rejected or unreplicated, with the new ones first. The order matches the table's
-    /// index, so that the database does not scan the published rows that <c>KeepUntilFinished</c> keeps in the table.
+    /// Selects the rows that the relay still has to deal with: first the new ones, then those whose messages the node
+    /// has rejected or has not yet confirmed as durable. The order matches the table's index, so that the database does
+    /// not scan the published rows that <c>KeepUntilFinished</c> keeps in the table.
     /// </summary>
     public static IQueryable<FloodOutboxMessage> NotKept(IQueryable<FloodOutboxMessage> rows) =>
         rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay).OrderBy(row => row.KeptBy).ThenBy(row => row.Id);
 
-    /// <summary>Returns whether a row exists, and is still new, rejected or unreplicated.</summary>
+    /// <summary>
+    /// Returns whether a row exists, and the relay still has to deal with it: the row is new, or its message has been
+    /// rejected or has not yet been confirmed as durable.
+    /// </summary>
     public Task<bool> IsPendingAsync(long id, CancellationToken cancellation) => ReadAsync(
         rows => rows.AnyAsync(row => row.Id == id && row.KeptBy >= FloodOutboxMessage.NoRelay, cancellation),
         cancellation);

@@ -3,7 +3,9 @@ using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Reads the first rows of a query, up to a limit on their number and on their size.</summary>
+/// <summary>
+/// Reads the first outbox rows of a query as one batch, which is limited both in its number of rows and in its bytes.
+/// </summary>
 internal sealed class RowBatchReader
 {
     public const int MaxRows = 1000;
@@ -19,8 +21,9 @@ internal sealed class RowBatchReader
         CancellationToken cancellation) => table.ReadAsync(all => ReadAsync(select(all), cancellation), cancellation);
 
     /// <summary>
-    /// Reads the published rows that stay in the table until their work is finished, in batches and in the order of
-    /// their ids. A null topic selects all topics.
+    /// Reads the rows that <c>KeepUntilFinished</c> keeps in the table after publishing, until their messages are
+    /// handled. The rows come in batches, in the order of their ids, starting at <c>fromId</c>. A null topic selects
+    /// all topics.
     /// </summary>
     public async IAsyncEnumerable<List<FloodOutboxMessage>> ReadKeptAsync(
         OutboxTable table, string? topic, long fromId, [EnumeratorCancellation] CancellationToken cancellation)
