@@ -10,7 +10,7 @@ internal sealed class StoreReader(string path, IPayloadDecoder? decoder) : IDisp
     private (SqliteStoreConnection Connection, MessageReader Reader)? _messages;
     private bool _isDisposed;
 
-    /// <summary>Opens the connection now, so that an unusable file is refused at once.</summary>
+    /// <summary>Opens the connection before the first read needs it, so that an unusable file throws here.</summary>
     public void Open()
     {
         lock (_reading) ReadOnlyConnection.Read(path, ref _connection, MessageReaderOf);

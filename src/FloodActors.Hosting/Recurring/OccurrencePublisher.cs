@@ -23,7 +23,10 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
 
     public JobSchedule Schedule => schedule;
 
-    /// <summary>Records the runs on this instance. Null until the host has started the job.</summary>
+    /// <summary>
+    /// Stores the start and the result of each attempt that this instance makes at the job, for the job's status. Null
+    /// until the host has started the job.
+    /// </summary>
     public JobRunRecorder? Runs { get; set; }
 
     /// <summary>Returns true if the task has work, and then wakes it, because a test's clock jumps.</summary>
@@ -40,7 +43,8 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
     }
 
     /// <summary>
-    /// Logs the job's effective schedule. It is called once this instance has joined the job's group.
+    /// Logs the schedule that applies: the override that was set at run time if there is one, and otherwise the
+    /// schedule in the code. It is called once this instance has joined the consumer group that runs the job.
     /// </summary>
     public async Task LogScheduleAsync(Flood flood, ILogger logger)
     {
@@ -50,7 +54,9 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
 
     /// <param name="member">This instance's member of the job's group.</param>
     /// <param name="startedAt">When this instance started.</param>
-    /// <param name="logger">Gets the warnings about occurrences that are late or have no run.</param>
+    /// <param name="logger">
+    /// Logs changes of the schedule, and warnings about occurrences that run late or are skipped.
+    /// </param>
     /// <param name="cancellation">Fires when the task must stop on this instance.</param>
     public async Task RunAsync(
         GroupRunner member, DateTimeOffset startedAt, ILogger logger, CancellationToken cancellation)
@@ -104,16 +110,18 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
             // The last run's result precedes its completion, so it is read after the status.
             var (_, lastRun, _) = await store.ReadAsync().ConfigureAwait(false);
             var now = flood.ScheduleTime;
-            // A test advances its fake clock past the due time in one step, which would make the run look late. With
-            // such a clock, measure the delay only up to the last time that a run or a pause blocked the job.
+            // The last argument decides whether a late run is warned of. A test can advance its fake clock far past the
+            // due time in one step, which must not cause that warning. With such a clock, the run therefore counts as
+            // late only if this instance's start, an unfinished run or a pause held it up.
             return current.Advance(stored, lastRun, now, flood.TestClock is null ? now : blockedUntil);
         }
     }
 
     /// <summary>
-    /// Waits until this node's flood holds the lease in the outbox's database, which lets only one of the floods that
-    /// share that database run recurring jobs. Then adopts the schedule that the lease's previous holder has saved in
-    /// the database, unless this flood's stored schedule has already reached the same occurrence or a later one.
+    /// Waits until this flood may run recurring jobs. Floods (clusters of linked nodes) that share an outbox's database
+    /// take turns, by means of a lease in that database. The lease's holder saves each job's schedule there, with the
+    /// latest occurrence that it has dealt with. The method copies that saved schedule into <paramref name="store"/>,
+    /// unless the schedule there has got at least as far, so that finished occurrences do not run again.
     /// </summary>
     private async Task TakeOverAsync(IOutboxFence fence, RecurringJobStore store, CancellationToken cancellation)
     {

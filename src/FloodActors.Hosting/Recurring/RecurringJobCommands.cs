@@ -5,8 +5,8 @@ using FloodActors.Together.Recurring;
 namespace FloodActors.Hosting.Recurring;
 
 /// <summary>
-/// The commands for a recurring job that the C# API, the HTTP API and the CLI share. They also work on a node that has
-/// not registered the job.
+/// Implements the commands for a recurring job, on behalf of the C# API, the HTTP API and the CLI. The commands also
+/// work on a node that has not registered the job.
 /// </summary>
 internal static class RecurringJobCommands
 {
@@ -27,8 +27,8 @@ internal static class RecurringJobCommands
                 ? "has a run that is in progress or awaits a retry. 'flood jobs' shows it"
             : null;
         if (refusal is not null) throw new InvalidOperationException($"The recurring job '{name}' {refusal}.");
-        // Runs with equal due times have the same message id, so the second would be dropped as a duplicate. That
-        // happens when a test's clock stands still. Add a tick to the due time until the message is new.
+        // A run's message id is derived from its due time, so a second run with the same due time is dropped as a
+        // duplicate. Due times repeat when a test's clock stands still. Add a tick until the message id is new.
         for (var dueAt = job.Now; ; dueAt = dueAt.AddTicks(1))
         {
             var run = await new JobOccurrence(name, dueAt).PublishAsync(flood, cancellation).ConfigureAwait(false);
@@ -37,8 +37,9 @@ internal static class RecurringJobCommands
     }
 
     /// <summary>
-    /// Writes a job's override. If the job has a running instance, then waits until its
-    /// <see cref="OccurrencePublisher"/> has applied the override, or <see cref="ChangeTimeout"/> has passed.
+    /// Writes a job's override, which is a schedule that replaces the one in the application's code. If an instance is
+    /// running the job, the method then waits until the job's <see cref="OccurrencePublisher"/> has applied the
+    /// override, but no longer than <see cref="ChangeTimeout"/>.
     /// </summary>
     /// <param name="flood">The flood.</param>
     /// <param name="job">The job.</param>
@@ -50,8 +51,8 @@ internal static class RecurringJobCommands
         if (job.Fence is { IsStandby: true } fence)
             throw new InvalidOperationException($"An override would have no effect here. {fence.Description}");
         var name = job.Group.Name;
-        // An override carries the time at which it was set, and only later occurrences run. If the override is
-        // unchanged, keep its time, because a new time would skip an occurrence that is due now.
+        // An override records when it was set, and only its occurrences after that time run. If the caller sets the
+        // same schedule again, keep the recorded time, because a later time could skip an occurrence that is due.
         if ((job.Override?.Schedule == schedule ? job.Override : new(job.Now, schedule)) is not { } change) return job;
         await new RecurringJobStore(flood, name).WriteAsync(change).WaitAsync(cancellation).ConfigureAwait(false);
         var started = Stopwatch.GetTimestamp();

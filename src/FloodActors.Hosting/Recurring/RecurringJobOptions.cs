@@ -15,15 +15,16 @@ public sealed record RecurringJobOptions
     public TimeSpan? MaxDelay { get; init => field = OptionCheck.Positive(value); }
 
     /// <summary>
-    /// An attempt that takes longer is cancelled, and counts as failed. The default is one hour. A run that always
-    /// times out is attempted <see cref="MaxAttempts"/> times, which takes 22 hours with the defaults.
+    /// The time limit for one attempt. An attempt that takes longer is cancelled, and counts as failed. The default is
+    /// one hour. A run that always times out is attempted up to <see cref="MaxAttempts"/> times, which takes 22 hours
+    /// with the defaults.
     /// </summary>
     public TimeSpan HandlerTimeout { get; init => field = OptionCheck.Positive(value, nameof(HandlerTimeout)); } =
         JobDefaults.HandlerTimeout;
 
     /// <summary>
-    /// A run becomes a dead letter after this many attempts, or sooner if the next occurrence is due before its retry.
-    /// The default is 21. With null, only the next occurrence ends the retries.
+    /// A failing run becomes a dead letter after this many attempts. It becomes one sooner if the job's next occurrence
+    /// is due before the run's next attempt. The default is 21. With null, only the next occurrence ends the retries.
     /// </summary>
     public int? MaxAttempts { get; init => field = OptionCheck.Positive(value); } = JobDefaults.MaxAttempts;
 
@@ -32,8 +33,9 @@ public sealed record RecurringJobOptions
         JobDefaults.Backoff;
 
     /// <summary>
-    /// The job keeps this many dead letters, and a further one evicts the oldest with a warning. The default is only
-    /// 100, because all jobs and consumer groups of a flood share one limit of 8,000 replicated dead letters.
+    /// The maximum number of dead letters that the job keeps. A further one evicts the oldest, with a warning. The
+    /// default is only 100, because a flood replicates at most 8,000 dead letters for all of its jobs and consumer
+    /// groups together.
     /// </summary>
     public int MaxDeadLetters { get; init => field = OptionCheck.Positive(value); } = 100;
 

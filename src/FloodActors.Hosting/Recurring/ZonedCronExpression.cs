@@ -6,10 +6,11 @@ namespace FloodActors.Hosting.Recurring;
 
 /// <summary>A cron expression in a time zone. It computes the times of a recurring job's occurrences.</summary>
 /// <remarks>
-/// Cronos matches local times, and this class converts them to instants by the rules that Cronos has. Cronos's own
-/// conversion uses <see cref="TimeZoneInfo.IsInvalidTime"/> and <see cref="TimeZoneInfo.IsAmbiguousTime(DateTime)"/>,
-/// which are wrong in zones with negative daylight saving, such as Europe/Dublin. This class asks the zone only for the
-/// offset at an instant. It assumes that the offset changes at most once in two days.
+/// The Cronos library finds the local times that match. This class converts them to instants itself, although it
+/// follows Cronos's rules for daylight saving changes. The reason is that Cronos's conversion uses
+/// <see cref="TimeZoneInfo.IsInvalidTime"/> and <see cref="TimeZoneInfo.IsAmbiguousTime(DateTime)"/>, which are wrong
+/// in zones with negative daylight saving, such as Europe/Dublin. This class asks the zone only for the UTC offset at
+/// an instant, and assumes that the offset changes at most once in two days.
 /// </remarks>
 internal sealed class ZonedCronExpression
 {
@@ -21,8 +22,9 @@ internal sealed class ZonedCronExpression
     private readonly TimeZoneInfo _zone;
 
     /// <summary>
-    /// Whether the expression describes an interval: its second, minute or hour is a wildcard, a range or a step. Only
-    /// such a job runs in both passes of the hour that is repeated when the clocks go back.
+    /// Whether the expression describes an interval: its second, minute or hour is a wildcard, a range or a step. When
+    /// the clocks go back, an hour of local time occurs twice. An interval matches that hour both times, whereas any
+    /// other expression matches it only the first time.
     /// </summary>
     private readonly bool _isInterval;
 
@@ -74,7 +76,8 @@ internal sealed class ZonedCronExpression
         var next = NextInLocalOrder(time, offset);
         var laterOffset = _zone.GetUtcOffset(time.AddDays(1));
         if (!_isInterval || laterOffset >= offset) return next;
-        // The clocks are about to go back, so the next occurrence may repeat a local time that has passed.
+        // The clocks go back within a day, and an interval also matches the local times that are then repeated. Search
+        // again from the moment of that change, with the new offset, and return the earlier of the two results.
         var repeated = NextInLocalOrder(FindChange(time, time.AddDays(1)).AddTicks(-1), laterOffset);
         return repeated < next ? repeated : next;
     }
@@ -103,9 +106,10 @@ internal sealed class ZonedCronExpression
     }
 
     /// <summary>
-    /// Returns the first occurrence that follows a time both in UTC and on a wall clock with the given offset. From the
-    /// first pass of a repeated hour, the search thus skips the second pass, which <see cref="NextAfter"/> checks
-    /// separately.
+    /// Returns the next occurrence after <paramref name="time"/>, searching forward from the local time that
+    /// <paramref name="offset"/> gives for that instant. The search never returns to an earlier local time, so it can
+    /// miss occurrences in the hour that is repeated when the clocks go back. <see cref="NextAfter"/> looks for those
+    /// with a second call.
     /// </summary>
     private DateTimeOffset NextInLocalOrder(DateTimeOffset time, TimeSpan offset)
     {
@@ -113,8 +117,8 @@ internal sealed class ZonedCronExpression
         {
             var first = FirstInstantOf(match);
             if (first > time) return first;
-            // The clocks first showed the matching time before they went back. An interval also runs when they show
-            // that time again.
+            // The match lies in the hour that is repeated when the clocks go back, and its first instant has passed. An
+            // interval runs at the second instant too. Any other expression goes on to its next match.
             if (_isInterval) return match - offset;
         }
         return DateTimeOffset.MaxValue;

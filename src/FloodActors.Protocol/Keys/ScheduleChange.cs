@@ -40,8 +40,9 @@ internal sealed record ScheduleChange(Origin Author, byte[] Header, ReadOnlyMemo
         default);
 
     /// <summary>
-    /// Whether a value is the tombstone that cancels a scheduled message. The tombstone that <see cref="RemovalOf"/>
-    /// creates is told apart by its author, whose incarnation is shortened to 32 bits.
+    /// Whether a keyed value is a tombstone that cancels a scheduled message. The result is false for the tombstone
+    /// from <see cref="RemovalOf"/>, which only cleans up after the message. That tombstone is recognised by its
+    /// author: <see cref="RemovalOf"/> shortens the author's incarnation (the random id of a node's run) to 32 bits.
     /// </summary>
     public static bool IsCancellation(FloodMessage value) =>
         value.IsRemoval && !ExpiryTombstones.IsShortened(value.Author);

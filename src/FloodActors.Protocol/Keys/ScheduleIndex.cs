@@ -64,7 +64,9 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
 
     public ScheduledMessage? Find(KeyEntry entry) => _messages.GetValueOrDefault(entry);
 
-    /// <summary>Offers a due message again after <see cref="RetryMs"/>, without counting a failure.</summary>
+    /// <summary>
+    /// Delays the publication of a due message by <see cref="RetryMs"/>. The delay does not count as a failed attempt.
+    /// </summary>
     public void Withhold(ScheduledMessage message, long now)
     {
         if (!QueueOf(message).Remove(message)) return; // replaced or cancelled meanwhile

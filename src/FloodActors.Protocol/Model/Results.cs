@@ -81,7 +81,7 @@ public sealed record PeerInfo(
     /// <summary>The number of the peer's messages that the validator refused, by reason.</summary>
     public IReadOnlyDictionary<string, long> Refused { get; init; } = new Dictionary<string, long>();
 
-    /// <summary>The random id of the peer's current run, which changes whenever the peer restarts.</summary>
+    /// <summary>A random id that the peer chooses when it starts, so the id changes with every restart.</summary>
     internal ulong Incarnation { get; init; }
 }
 

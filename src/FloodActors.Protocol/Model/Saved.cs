@@ -35,7 +35,10 @@ public readonly record struct Saved
     /// </summary>
     internal bool EndsWhenRefused { get; init; }
 
-    /// <summary>True if this level falls back to <see cref="OnDisk"/> when no peer with a store is linked.</summary>
+    /// <summary>
+    /// True if the append waits for peers only while this node has a link to a peer that has a store. Without such a
+    /// link, the append waits only for this node's store, as with <see cref="OnDisk"/>.
+    /// </summary>
     internal bool NeedsLinkedStore { get; init; }
 
     /// <summary>True if a topic that this node does not store is accepted, so that only peers can store it.</summary>

@@ -13,8 +13,9 @@ internal sealed partial class Node
         with { Within = ScheduleCopyTimeout, EndsWhenRefused = true };
 
     /// <summary>
-    /// What the append of a job that is due at once waits for: this node's store, and one peer's store if a peer with a
-    /// store is linked. Such a job bypasses the schedule, so any peer's store will do.
+    /// The durability level for appending a job that is to run immediately: this node's store, and one peer's store if
+    /// a peer with a store is linked. Such a job is an ordinary message and not a scheduled one. Unlike with
+    /// <see cref="ScheduleDurability"/>, the peer therefore need not support scheduled messages.
     /// </summary>
     public static Saved JobDurability =>
         Saved.OnPeers(1) with { Within = ScheduleCopyTimeout, EndsWhenRefused = true, NeedsLinkedStore = true };
@@ -86,16 +87,18 @@ internal sealed partial class Node
     }
 
     /// <summary>
-    /// Holds back due messages that their outbox does not let this node publish. The withheld messages are offered
-    /// again later. The obsolete ones, whose outbox rows are gone, are removed without being published.
+    /// Handles due messages that come from an outbox and that this node must not publish. The
+    /// <paramref name="withheld"/> messages are tried again later, because another flood may be in charge of that
+    /// outbox. The <paramref name="obsolete"/> messages are removed from the schedule unpublished, because their outbox
+    /// rows have been deleted, which means that they were already handled or cancelled.
     /// </summary>
     public void HoldBackScheduled(
         IEnumerable<ScheduledMessage> withheld, IEnumerable<ScheduledMessage> obsolete, MonotonicAndWallTime at)
     {
         if (!Begin(at)) return;
         foreach (var message in obsolete) State.Apply(ScheduleChange.RemovalOf(message), at);
-        // Withhold ignores the messages that were just removed. An obsolete message whose removal the node has refused
-        // is delayed like the withheld ones, so that the removal is tried again.
+        // The node can refuse a removal above. Delay the obsolete messages too, so that such a removal is tried again
+        // later. Withhold does nothing for a message whose removal has succeeded.
         foreach (var message in withheld.Concat(obsolete)) State.Keys.Schedule.Withhold(message, at.Now);
         RunPendingWork();
     }

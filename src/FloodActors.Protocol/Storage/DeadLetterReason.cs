@@ -77,7 +77,10 @@ internal static class DeadLetterReason
     private static string? FindInnerError(string reason, Exception? error) =>
         FindInnerMessage(reason, error)?.ReplaceLineEndings(" ");
 
-    /// <summary>Returns the innermost exception's message; null if there is none, or if the reason quotes it.</summary>
+    /// <summary>
+    /// Returns the innermost exception's message. Returns null if the error has no inner exception, or if
+    /// <paramref name="reason"/> already contains that message.
+    /// </summary>
     private static string? FindInnerMessage(string reason, Exception? error)
     {
         if (InnermostOf(error) is not { } innermost) return null;

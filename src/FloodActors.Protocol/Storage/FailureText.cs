@@ -1,8 +1,9 @@
 namespace FloodActors.Storage;
 
 /// <summary>
-/// The two descriptions of a failure. Many services publish their health report without authorization, and the message
-/// of an inner exception can hold a secret, so a health check must show only <see cref="ForHealthChecks"/>.
+/// Describes a failure in two ways: for operators, and for health checks. A health check must show only
+/// <see cref="ForHealthChecks"/>, because many applications serve their health report without authorization, and the
+/// message of an inner exception can hold a secret.
 /// </summary>
 /// <param name="ForOperators">The reason, and the innermost exception's message.</param>
 /// <param name="ForHealthChecks">The reason, and the innermost exception's type.</param>

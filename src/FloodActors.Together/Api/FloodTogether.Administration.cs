@@ -27,8 +27,8 @@ public static partial class FloodTogether
     /// <exception cref="FloodRejectedException">The node has rejected the change.</exception>
     /// <exception cref="TimeoutException">The change is applied, but no store has confirmed it.</exception>
     /// <exception cref="InvalidOperationException">
-    /// This node's outbox has <c>KeepUntilFinished</c>, and another flood does that outbox's work, because that flood
-    /// holds the lease in the outbox's database.
+    /// A pause would have no effect here, because another flood handles the messages of this node's outbox. That can
+    /// happen when several floods share the database of an outbox with <c>KeepUntilFinished</c>.
     /// </exception>
     public static async Task<GroupPauseResult> PauseGroupAsync(
         this Flood flood, string name, TimeSpan? duration = null, string? topic = null,
@@ -66,8 +66,9 @@ public static partial class FloodTogether
 
     /// <summary>
     /// Deletes a consumer group that has no running member. Every node discards the group's dead letters, stops keeping
-    /// messages for the group, and stops listing it. The call works on any node of the flood, unless that node's outbox
-    /// has <c>KeepUntilFinished</c> and another flood holds the database lease for doing the outbox's work.
+    /// messages for the group, and stops listing it. The call works on any node of the flood, unless another flood
+    /// handles the messages of that node's outbox. That can happen when several floods share the database of an outbox
+    /// with <c>KeepUntilFinished</c>.
     /// </summary>
     /// <remarks>
     /// A member that joins later creates the group again, and skips the messages that the group had finished. To handle
@@ -79,7 +80,7 @@ public static partial class FloodTogether
     /// <param name="cancellation">Cancels the wait. The group may still be deleted.</param>
     /// <returns>False if the flood has no such group.</returns>
     /// <exception cref="InvalidOperationException">
-    /// A reachable node runs a member of the group, or another flood does the work of this node's outbox.
+    /// A reachable node runs a member of the group, or another flood handles the messages of this node's outbox.
     /// </exception>
     public static async Task<bool> DeleteGroupAsync(
         this Flood flood, string topic, string group, CancellationToken cancellation = default)

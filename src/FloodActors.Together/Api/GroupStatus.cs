@@ -42,9 +42,9 @@ public sealed record GroupStatus(string Name, string? Topic)
     internal DateTimeOffset? OldestWaitingSince { get; init; }
 
     /// <summary>
-    /// A lower bound on the number of messages that the group has skipped on the guess that their type is meant for
-    /// other consumers. Every member sees every message, so the value is the highest count of any present or former
-    /// member, and not the sum of the counts.
+    /// A lower bound on the number of messages with a missing or unknown type that the group has skipped, guessing that
+    /// they are meant for other consumers. Every member sees every message, so a sum of the members' counts would count
+    /// a message repeatedly. The value is instead the highest count of any present or former member.
     /// </summary>
     internal long PassedOverByGuess { get; init; }
 

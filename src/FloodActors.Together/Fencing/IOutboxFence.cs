@@ -3,19 +3,22 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Together.Fencing;
 
 /// <summary>
-/// Says what a node does with a message whose outbox row stays in the database until the work is finished.
+/// Says whether a node may handle a message from an outbox with <c>KeepUntilFinished</c>. Such an outbox keeps each
+/// message's row in its database until the message has been handled.
 /// </summary>
 internal enum FenceVerdict
 {
     Deliver,
 
     /// <summary>
-    /// The node must not handle the message now, and asks again later. Either another flood may hold the lease that
-    /// lets only one flood handle the outbox's work, or the outbox's database cannot be read.
+    /// The node must not handle the message now, and checks again later. Either the outbox's database cannot be read,
+    /// or another flood that shares that database may be in charge of the outbox's messages.
     /// </summary>
     Withhold,
 
-    /// <summary>The row has been deleted, because its work was finished or cancelled.</summary>
+    /// <summary>
+    /// The node must drop the message. Its outbox row has been deleted, so it was already handled or cancelled.
+    /// </summary>
     Skip,
 }
 
@@ -23,19 +26,24 @@ internal enum FenceVerdict
 internal readonly record struct PendingDelivery(GroupNameDto Group, DateTimeOffset? PublishedAt);
 
 /// <summary>
-/// Keeps a node from handling an outbox's messages while another flood holds the lease in that outbox's database. The
-/// lease lets only one of the floods that share the database handle the outbox's work. Each outbox with
-/// <c>KeepUntilFinished</c> has a fence. See docs/internals/kept-rows.md.
+/// Keeps two floods (clusters of linked nodes) that share an outbox's database from both handling that outbox's
+/// messages. The nodes compete for a lease, which is a row in that database, and the fence stops this node from
+/// handling the messages while a node of another flood holds the lease. Each outbox with <c>KeepUntilFinished</c> has a
+/// fence. See docs/internals/kept-rows.md.
 /// </summary>
 internal interface IOutboxFence
 {
     /// <summary>
-    /// True if this node or another node of its flood is known to hold the lease. It is also true if no node at all has
-    /// tried to acquire the lease for a long time, as while the outbox's relay is paused.
+    /// True if a node of this flood is known to hold the lease, so that this flood does the outbox's work. Also true if
+    /// no node of any flood has renewed or acquired the lease for a long time, for example because publishing from the
+    /// outbox is paused. Recurring jobs would otherwise stop during that time.
     /// </summary>
     bool IsWorking { get; }
 
-    /// <summary>Whether another flood may hold the lease, as far as this node can tell.</summary>
+    /// <summary>
+    /// Whether this node must leave the outbox's work alone: another flood holds the lease, or this node has not been
+    /// able to read the lease recently and so cannot rule that out.
+    /// </summary>
     bool IsExcluded { get; }
 
     /// <summary>Whether another flood is known to hold the lease.</summary>
@@ -45,16 +53,20 @@ internal interface IOutboxFence
     string Description { get; }
 
     /// <summary>
-    /// Decides whether this node may handle a message now. The call does not throw. Once the fence has read its lease,
-    /// it returns <see cref="FenceVerdict.Deliver"/> for the messages of other outboxes.
+    /// Decides whether this node may handle a message now. The call does not throw. For a message of another outbox,
+    /// the result is <see cref="FenceVerdict.Deliver"/>. Until the fence has first read its database, however, it does
+    /// not know its own outbox's identity, and withholds every message.
     /// </summary>
     /// <param name="mark">The outbox row from which the message comes.</param>
-    /// <param name="delivery">Null if the scheduler is about to publish the message.</param>
+    /// <param name="delivery">
+    /// The consumer group that is about to handle the message. Null if the message is a scheduled one that is due and
+    /// about to be published.
+    /// </param>
     ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, PendingDelivery? delivery);
 
     /// <summary>
-    /// Reads a recurring job's schedule from the outbox's database, where the lease's holder saves it whenever the job
-    /// has no unfinished run. Returns null if none is saved.
+    /// Reads a recurring job's schedule and progress from the outbox's database; null if none is saved. The lease's
+    /// holder saves that value whenever the job has no unfinished run, so that another flood can continue from it.
     /// </summary>
     Task<JobScheduleDto?> ReadScheduleAsync(string job, CancellationToken cancellation);
 }

@@ -4,7 +4,8 @@ namespace FloodActors.Together.Fencing;
 
 /// <summary>
 /// Holds a node's <see cref="IOutboxFence"/>s, one for each outbox that has <c>KeepUntilFinished</c>. Most nodes have
-/// none. Such an outbox has a lease in its database, which lets only one flood handle the outbox's work.
+/// none. Several floods can share such an outbox's database. Only the flood that holds a lease in that database may
+/// handle the outbox's messages, and the fence enforces that rule on this node.
 /// </summary>
 internal sealed class OutboxFences
 {
@@ -12,12 +13,15 @@ internal sealed class OutboxFences
 
     public bool IsEmpty => _all.IsEmpty;
 
-    /// <summary>The fence of the first outbox, whose lease also decides which flood runs recurring jobs.</summary>
+    /// <summary>
+    /// The fence that decides whether this flood may run recurring jobs; null if the node has no fence. Recurring jobs
+    /// belong to no outbox, so they follow the lease of the outbox that was added first.
+    /// </summary>
     public IOutboxFence? OfRecurringJobs => _all.FirstOrDefault();
 
     /// <summary>
-    /// A space and a sentence that names the lease's holder, for error messages. It is empty unless other floods hold
-    /// the leases of all of this node's outboxes.
+    /// Text to append to an error message: a space, and a sentence that says who holds the first outbox's lease. The
+    /// text is empty unless other floods hold the leases of all of this node's outboxes.
     /// </summary>
     public string StandbyHint => !IsEmpty && _all.All(fence => fence.IsStandby) ? $" {_all[0].Description}" : "";
 
@@ -39,8 +43,9 @@ internal sealed class OutboxFences
     }
 
     /// <summary>
-    /// Returns the first verdict of a fence that forbids delivery, if there is one. A message that names no outbox row
-    /// has no mark, and is always delivered.
+    /// Asks each fence whether the message may be delivered, and returns the first refusal, if any. A message that does
+    /// not come from an outbox with <c>KeepUntilFinished</c> has a null <paramref name="mark"/>, and is always
+    /// delivered.
     /// </summary>
     public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark? mark, PendingDelivery? delivery)
     {

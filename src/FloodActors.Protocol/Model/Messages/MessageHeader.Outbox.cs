@@ -5,11 +5,15 @@ namespace FloodActors;
 /// <summary>Identifies a row by the identity of its outbox and by its key.</summary>
 internal readonly record struct OutboxRowId(long Outbox, long Id);
 
-/// <summary>Identifies a row that its outbox keeps until the row's work is finished.</summary>
+/// <summary>
+/// Links a message to the outbox row from which it was published. It applies to outboxes with <c>KeepUntilFinished</c>,
+/// which keep a row in the database until its message has been handled.
+/// </summary>
 /// <param name="Row">The row.</param>
 /// <param name="Term">
-/// The term in which the row was published. A term is one holder's tenure of the lease in the outbox's database, which
-/// lets only one flood handle that outbox's work.
+/// The lease term during which the row was published. Floods that share the outbox's database compete for a lease in
+/// it, and only the holder's flood handles the outbox's messages. Each acquisition of that lease starts a new term,
+/// which is identified by its start time in Unix milliseconds.
 /// </param>
 internal readonly record struct KeptRowMark(OutboxRowId Row, long Term);
 
@@ -45,9 +49,9 @@ internal static partial class MessageHeader
         BinaryPrimitives.WriteInt64BigEndian(field.AsSpan(8), mark.Row.Id);
         BinaryPrimitives.WriteInt64BigEndian(field.AsSpan(16), mark.Term);
         if (BaseLength(header) + 2 + KeptRowLength <= MaxLength) return WithField(header, KeptRowTag, field);
-        // The field would exceed MaxLength, because of a long trace state or baggage. It therefore goes into the
-        // header's extension, to which that limit does not apply. The empty LargeHeadersTag field starts the extension
-        // if the header has none yet.
+        // With this field, the header would exceed MaxLength, as it can with a long trace state or baggage. The field
+        // therefore goes into the header's extension, a trailing section that does not count towards that limit. A
+        // LargeHeadersTag field marks the start of that section, so an empty one is added in case there is none yet.
         return [.. header, LargeHeadersTag, 0, KeptRowTag, KeptRowLength, .. field];
     }
 

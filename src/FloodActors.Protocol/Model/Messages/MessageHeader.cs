@@ -33,8 +33,9 @@ namespace FloodActors;
 ///            17 type     only with a codec: see MessageTypeName; not part of the message's identity
 ///            18 row      16, only in a change of the schedule: big-endian identity of an outbox (8), and id of a row
 ///            19 writer   8, the last field of an outbox row: big-endian incarnation that wrote the row
-///            20 kept     24: big-endian identity of an outbox (8), id of a row that stays until its work is
-///                        finished (8), and term of the lease in the outbox's database (8); see KeptRowMark
+///            20 kept     24, only if the message's outbox keeps its row until the message is handled: big-endian
+///                        identity of the outbox (8), id of the row (8), and the time at which the publishing flood
+///                        acquired the lease on that outbox (8); see KeptRowMark
 /// </code>
 /// Of these fields, only the subject is part of the message's identity.
 /// </summary>

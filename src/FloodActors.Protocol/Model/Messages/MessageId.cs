@@ -25,8 +25,8 @@ public readonly record struct MessageId(ulong High, ulong Low)
     internal static MessageId Read(ReadOnlySpan<byte> source) =>
         new(BinaryPrimitives.ReadUInt64BigEndian(source), BinaryPrimitives.ReadUInt64BigEndian(source[8..]));
 
-    // FromText is not named TryParse, because ASP.NET Core looks for that name, and would then bind the applications'
-    // existing parameters of this type differently.
+    // FromText is deliberately not named TryParse. ASP.NET Core binds a parameter from the route or the query string if
+    // its type has a TryParse method, so that name would change how existing endpoints receive a MessageId.
 
     /// <summary>Reverses <see cref="ToString"/>. Returns null unless the text has 32 hexadecimal digits.</summary>
     /// <param name="text">The text.</param>

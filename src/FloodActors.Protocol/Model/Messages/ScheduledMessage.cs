@@ -37,8 +37,9 @@ internal sealed class ScheduledMessage
     public string Id => Encoding.UTF8.GetString(Record.Encoded.Span[IdOffset..HeaderOffset]);
 
     /// <summary>
-    /// If this is a scheduled job, the id that its message will have once it is published; otherwise null. For a job,
-    /// <see cref="Id"/> holds that message id as 32 hexadecimal digits.
+    /// The id that the message will have once it is published, if the message is a job (its topic is one of the
+    /// <see cref="JobTopics"/>); otherwise null. It is parsed from <see cref="Id"/>, which for a job consists of 32
+    /// hexadecimal digits.
     /// </summary>
     public MessageId? JobId
     {
@@ -60,7 +61,8 @@ internal sealed class ScheduledMessage
     public ReadOnlyMemory<byte> Body => Record.Encoded[BodyOffset..];
 
     /// <summary>
-    /// The outbox row that stays in the database until this message is finished; null if there is none.
+    /// The outbox row from which this message was scheduled, if the outbox keeps that row in its database until the
+    /// message has been handled (<c>KeepUntilFinished</c>); otherwise null.
     /// </summary>
     public KeptRowMark? KeptRow => MessageHeader.KeptRowOf(Record.Header);
 

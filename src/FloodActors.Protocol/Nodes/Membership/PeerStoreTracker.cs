@@ -39,7 +39,7 @@ internal sealed class PeerStoreTracker(NodeServices node, Func<bool> mayHaveEarl
     public bool IsScheduleCopied =>
         node.Links.All.Exists(static link => link.Peer is { LogId: not 0, KeepsSchedule: true });
 
-    /// <summary>True if the node with these services has a link to a peer that has a store.</summary>
+    /// <summary>True if the node that owns <paramref name="services"/> has a link to a peer that has a store.</summary>
     public static bool IsAnyLinked(NodeServices services) =>
         services.Links.All.Exists(static link => link.Peer is { LogId: not 0 });
 

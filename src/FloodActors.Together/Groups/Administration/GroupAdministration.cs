@@ -82,8 +82,8 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
     }
 
     /// <summary>
-    /// Creates the group without a member and without progress. Retention then keeps its messages, and an operator can
-    /// see and delete it.
+    /// Creates the group before it has a member, by writing a checkpoint in which no message is finished. The stores
+    /// then keep the topic's messages for the group, and an operator can see and delete the group.
     /// </summary>
     public Task CreateAsync()
     {

@@ -15,7 +15,9 @@ internal static class OperatorValueWriter
     /// if a peer with a store is linked.
     /// </summary>
     /// <exception cref="FloodRejectedException">The node has rejected the value.</exception>
-    /// <exception cref="TimeoutException">The value applies, but no store has confirmed it.</exception>
+    /// <exception cref="TimeoutException">
+    /// The value has taken effect, but no store has confirmed it, so a restart may lose it.
+    /// </exception>
     public static async Task WriteAsync(Flood flood, string key, GroupValueDto value, TimeSpan? lifetime, string effect)
     {
         var hasStore = flood.Settings.StorePath.Length > 0;

@@ -14,9 +14,9 @@ internal readonly record struct ReachableMember(Member Member, string Rule, bool
     public string? JobSchedule { get; init; }
 
     /// <summary>
-    /// Whether the member may have stopped long ago, because this node has no direct link to the member's process. Each
-    /// node lists its members in an advertisement, which stores keep. A node that restarts reads old advertisements
-    /// from its store, so a stopped node can briefly look reachable.
+    /// Whether this entry may be outdated, which is assumed unless this node has a direct link to the member's process.
+    /// Nodes learn of members from lists that each node publishes, and that stores keep. After a restart, a node reads
+    /// old lists from its store, so a member that stopped long ago can briefly look reachable.
     /// </summary>
     public bool MayBeStale { get; init; }
 }

@@ -168,9 +168,10 @@ internal sealed class RebalanceProposer(
     /// until a timeout. It also waits for members that have announced their start, because presence can lag by seconds.
     /// </summary>
     /// <remarks>
-    /// A starting member stops waiting when the presence service reports another member as working, but only if this
-    /// node has a direct link to that member's process, because other reports can be outdated. A working member without
-    /// such a link ends the wait anyway, by proposing a view that includes this member.
+    /// This member stops waiting as soon as it sees that another member is already working, because the group is then
+    /// not stopped. Only a member to whose process this node has a direct link counts, because what the presence
+    /// service says about others can be outdated. Ignoring a member that really works does no harm: that member
+    /// proposes a view (a partition assignment) that includes this one, which also ends the wait.
     /// </remarks>
     private bool MayProposeFirstView(View? view, long joinedAt)
     {
@@ -184,9 +185,10 @@ internal sealed class RebalanceProposer(
     }
 
     /// <summary>
-    /// Whether a member that was working before is known to be still running, or has been replaced by a member on the
-    /// same node or store. A report that may be outdated counts only if it shows a different member that is not working
-    /// yet.
+    /// Whether this member can stop waiting for <paramref name="member"/>, which was working earlier. That is so if
+    /// that member is still running, or has a successor on the same node or store. A presence entry that
+    /// <see cref="ReachableMember.MayBeStale"/> could be left over from before the group stopped. Such an entry
+    /// therefore counts only if it shows a successor that is not working yet.
     /// </summary>
     private bool IsBack(Member member) => detector.IsPredecessor(member) || detector.Reachable.Values.Any(
         one => one.Member.Node == member.Node && (!one.MayBeStale || (one.Member != member && !one.IsActive)));

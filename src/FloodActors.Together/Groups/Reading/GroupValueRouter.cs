@@ -6,11 +6,11 @@ using FloodActors.Nodes;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Routes the groups' replicated keyed values to this node's members, of which each group has at most one. The values
-/// are checkpoints, dead letters, mirrors (replicated copies of postponed messages) and lease votes. The class also
-/// measures the space that the dead letters and mirrors of all groups take. The node's actor queues a value in the same
-/// turn in which it accepts the value. Once a sync with a peer has ended, a member therefore gets all of that sync's
-/// values by emptying its <see cref="UnreadValues"/>.
+/// Routes the consumer groups' replicated keyed values to the group members on this node, at most one for each group.
+/// The values are checkpoints, dead letters, mirrors (replicated copies of postponed messages) and votes (requests for
+/// and grants of a quorum lease). The class also measures the space that all dead letters and mirrors take. The node's
+/// actor calls <see cref="Route"/> synchronously when it accepts a value. When a sync with a peer has ended, all values
+/// from that sync are therefore already in the members' <see cref="UnreadValues"/>.
 /// </summary>
 internal sealed class GroupValueRouter
 {
@@ -71,7 +71,8 @@ internal sealed class GroupValueRouter
 
     /// <summary>
     /// The values that one member has yet to read, with only the latest value of each key. Each member has its own
-    /// instance, so that a member which application code has blocked does not delay the votes of other groups.
+    /// instance, so that when application code blocks one member, the members of other groups still get their lease
+    /// votes in time.
     /// </summary>
     internal sealed class UnreadValues(GroupValueRouter router, GroupDefinition group) : IAsyncDisposable
     {

@@ -5,8 +5,8 @@ using FloodActors.Together.Presence;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Feeds the node's log to a <see cref="GroupMemberStateMachine"/>: the log's new entries, and the earlier messages
-/// that the member has not kept in memory, and needs again from the store.
+/// Feeds the node's log to a <see cref="GroupMemberStateMachine"/>. The class passes on new log entries. It also reads
+/// an earlier message from the store again when the member needs one that it has not kept in memory.
 /// </summary>
 internal sealed class MemberLogReader(
     Flood flood, GroupDefinition definition, DateTimeOffset startFrom, MemberGate gate, MemberValueReader values,
@@ -50,7 +50,7 @@ internal sealed class MemberLogReader(
     private int _batchBytes;
     private int _hasReportedKeyedValue;
 
-    /// <summary>Completes when the log has been read up to where it ended at the member's start.</summary>
+    /// <summary>Completes when the reader has read all entries that the log had when the member started.</summary>
     public Task HasReadLog => _hasReadLog.Task;
 
     /// <summary>
@@ -59,7 +59,10 @@ internal sealed class MemberLogReader(
     /// </summary>
     public void Wake() => _readSignal.Set();
 
-    /// <summary>Restores the resume position and partition assignment of this node's previous member.</summary>
+    /// <summary>
+    /// Restores the log position to resume from, and the partition assignment, that the group's previous member on this
+    /// node has recorded in the log, for example before a restart.
+    /// </summary>
     public async Task ResumeAsync()
     {
         var last = await flood.StateOf<ResumeRecordIndex>().FindAsync(flood, definition.Id).ConfigureAwait(false);
@@ -77,7 +80,10 @@ internal sealed class MemberLogReader(
         _tailStart = await flood.Invoke(_tail.Start).ConfigureAwait(false);
     }
 
-    /// <summary>Watches for what the group cannot handle: lost messages, and keyed values in its topic.</summary>
+    /// <summary>
+    /// Starts watching for two kinds of message that never reach the group's handler, in order to report them: messages
+    /// that this node has lost, and messages that were published to <paramref name="topic"/> with a key.
+    /// </summary>
     public async Task SubscribeToNoticesAsync(string topic)
     {
         var notices = flood.Topic(NoticeTopic, new MetadataOnlyCodec("json"));

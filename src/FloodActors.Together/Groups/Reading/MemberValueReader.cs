@@ -4,7 +4,10 @@ using FloodActors.Together.Recurring;
 
 namespace FloodActors.Together.Groups;
 
-/// <summary>Feeds a group's keyed values and lease votes to its <see cref="GroupMemberStateMachine"/>.</summary>
+/// <summary>
+/// Feeds a consumer group's replicated state, such as checkpoints and dead letters, and the votes that request or grant
+/// a quorum lease, to this node's <see cref="GroupMemberStateMachine"/> of that group.
+/// </summary>
 internal sealed class MemberValueReader(
     Flood flood, GroupDefinition definition, MemberGate gate, NameConflictDetector nameConflicts) : IAsyncDisposable
 {
@@ -33,8 +36,8 @@ internal sealed class MemberValueReader(
     }
 
     /// <summary>
-    /// Passes the unread values to the member. Concurrent calls run one at a time, so on return the member also has the
-    /// values that another call had already taken from the queue.
+    /// Passes the unread values to the member. The lock makes this method wait for another thread that has taken values
+    /// and is still passing them. On return, the member therefore has every value that had arrived before the call.
     /// </summary>
     public void PassValues()
     {

@@ -12,8 +12,9 @@ internal sealed record RetryingJobs(
     IReadOnlyList<RetryingJob> Jobs, long Total, string? EndKey, IReadOnlyList<string> Omissions);
 
 /// <summary>
-/// Collects the jobs that run or are between two attempts, by asking every node that has a group member. Nothing is
-/// replicated for this list, so it costs nothing while nobody reads it, and its length has no limit.
+/// Collects the jobs that are running or waiting for a retry, by asking every node that has a member of one of the
+/// selected groups. The list is built on demand instead of being replicated, so it costs nothing while nobody reads it,
+/// and its length has no limit.
 /// </summary>
 internal static class RetryingJobCollector
 {

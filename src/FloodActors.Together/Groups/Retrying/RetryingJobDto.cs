@@ -23,8 +23,8 @@ internal sealed record RetryingQuestion(
     [property: JsonPropertyName("maxBytes")] int MaxBytes = 0)
 {
     /// <summary>
-    /// Whether to list the running jobs too. A node of an earlier release, which does not announce <c>controlsJobs</c>
-    /// to its peers, ignores this.
+    /// Whether to list the running jobs too. Nodes of earlier releases ignore this property. They can be recognised by
+    /// the lack of the <c>controlsJobs</c> flag in what they announce to their peers.
     /// </summary>
     [JsonPropertyName("running"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IncludesRunning { get; init; }

@@ -50,8 +50,9 @@ internal static class RetryingJobResponder
         GroupRunner runner, RetryingItem job, string key, RetryingQuestion question)
     {
         var (group, message) = (runner.Definition, await runner.PeekAsync(job.Item).ConfigureAwait(false));
-        // Detail is a fuller text that can quote an inner exception. A question for only the retrying jobs gets Error,
-        // because earlier releases offered that list without inner exceptions.
+        // job.Detail is a fuller version of job.Error that can quote an inner exception's message. A question without
+        // IncludesRunning is the kind that earlier releases also answer, and they never reveal inner exceptions. Such a
+        // question therefore still gets only job.Error.
         var error = question.IncludesRunning ? job.Detail ?? job.Error : job.Error;
         if (!$"{group.Name}\n{error}".Contains(question.Find, StringComparison.OrdinalIgnoreCase)
             && (message is null || !MessageSearch.MatchesExceptOrigin(message, question.Find))) return null;

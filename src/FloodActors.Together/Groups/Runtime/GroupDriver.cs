@@ -6,8 +6,9 @@ using FloodActors.Together.Presence;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Performs the side effects that the <see cref="GroupMemberStateMachine"/> requests on a running node, or passes them
-/// to the class that does. The member's lock is held during each <see cref="IGroupDriver"/> call.
+/// Carries out, on a real node, the side effects that the <see cref="GroupMemberStateMachine"/> requests. It delegates
+/// some of them, such as handler calls, to the classes that its constructor receives. The member's lock is held during
+/// each <see cref="IGroupDriver"/> call.
 /// </summary>
 internal sealed class GroupDriver(
     Flood flood, GroupDefinition definition, Member self, GroupHandler handler, PresenceService presence,
@@ -120,8 +121,8 @@ internal sealed class GroupDriver(
     }
 
     /// <summary>
-    /// Appends a <see cref="MemberStarting"/> record to the log, so that members which start at the same time know of
-    /// this member before it joins.
+    /// Appends a <see cref="MemberStarting"/> record to the log. A member joins its group only when its node has caught
+    /// up with its peers, and the record lets members that start at the same time learn of each other before then.
     /// </summary>
     public async Task AnnounceStartAsync()
     {

@@ -53,13 +53,17 @@ internal static class GroupRegistry
     /// <summary>Creates and registers a node's only member of a group.</summary>
     /// <param name="flood">The node.</param>
     /// <param name="groupId">The <see cref="GroupDefinition.Id"/>.</param>
-    /// <param name="actor">The new member's actor, which may replace an actor that is stopping.</param>
+    /// <param name="actor">
+    /// The actor that handles the new member's messages; null if the handler is a function. If it is given, and the
+    /// node's existing member belongs to an actor that is stopping, the method waits for that member to leave.
+    /// </param>
     /// <param name="create">
-    /// Creates the member. It receives a callback that unregisters this member, but never a later member of the group.
+    /// Creates the member. Its argument is a callback that unregisters the member. The callback does nothing if another
+    /// member of the group has been registered since.
     /// </param>
     /// <param name="cancellation">
-    /// Ends the wait for a stopping actor. It does not cancel the creation, because the member would then start without
-    /// a caller who could stop it.
+    /// Cancels only the wait for a stopping actor. A creation that has begun is always awaited, because the member
+    /// would otherwise start although the caller never receives it, and so could not stop it.
     /// </param>
     /// <exception cref="InvalidOperationException">The node already has a member of the group.</exception>
     public static async Task<GroupRunner> AddAsync(

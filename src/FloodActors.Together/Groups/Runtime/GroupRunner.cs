@@ -8,8 +8,9 @@ namespace FloodActors.Together.Groups;
 
 /// <summary>
 /// One member of a consumer group or singleton task on a running node. The runner assembles the member's parts, starts
-/// them and ends them. The readers pass their inputs through the <see cref="MemberGate"/> to the
-/// <see cref="GroupMemberStateMachine"/>, whose requests the <see cref="GroupDriver"/> carries out.
+/// them and ends them. <see cref="MemberLogReader"/> and <see cref="MemberValueReader"/> pass their inputs through the
+/// <see cref="MemberGate"/> to the <see cref="GroupMemberStateMachine"/>, whose requests the <see cref="GroupDriver"/>
+/// carries out.
 /// </summary>
 internal sealed class GroupRunner
 {
@@ -64,7 +65,7 @@ internal sealed class GroupRunner
 
     public GroupTelemetry Telemetry { get; }
 
-    /// <summary>Completes when the member and its loops have ended.</summary>
+    /// <summary>Completes when the member has stopped, and its background loops have ended.</summary>
     public Task Lifetime { get; private set; } = Task.CompletedTask;
 
     /// <inheritdoc cref="GroupHandler.Actor"/>

@@ -3,8 +3,9 @@ using Akka.Event;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// The entrance to the state machine of a running member. The gate passes inputs one at a time, ticks the member on a
-/// timer, and closes when the member has ended or failed.
+/// Serialises access to the state machine of a running consumer group member. The gate passes inputs to the state
+/// machine one at a time, and calls its <c>Tick</c> from a timer. When the member has ended or failed, the gate closes,
+/// and ignores further inputs.
 /// </summary>
 internal sealed class MemberGate : IAsyncDisposable
 {
@@ -21,13 +22,15 @@ internal sealed class MemberGate : IAsyncDisposable
     public MemberGate(GroupDefinition definition, ILoggingAdapter log) =>
         (_definition, _log, _timer) = (definition, log, new Timer(_ => Enter(_ => _timerDueAt = long.MaxValue)));
 
-    /// <summary>Guards the state machine, its record queue and its running calls.</summary>
+    /// <summary>
+    /// Guards the state machine, the queue of records that it wants appended to the log, and its running handler calls.
+    /// </summary>
     public Lock Lock { get; } = new();
 
     /// <summary>The state machine, for reading. Inputs go through <see cref="Enter"/>.</summary>
     public GroupMemberStateMachine Member { get; private set; } = null!;
 
-    /// <summary>Null unless a test has replaced the node's clock.</summary>
+    /// <summary>Ends retry delays by a test's fake clock. Null unless a test has replaced the node's clock.</summary>
     public TestClockDelays? TestDelays { get; init; }
 
     public Task Joined => _joined.Task;
@@ -49,15 +52,15 @@ internal sealed class MemberGate : IAsyncDisposable
     }
 
     /// <summary>
-    /// Sets the state machine. The constructor cannot take it, because the state machine's driver needs this gate
-    /// first.
+    /// Sets the state machine and its record queue. They cannot be constructor parameters, because the state machine is
+    /// built with a <see cref="GroupDriver"/>, which in turn is built with this gate.
     /// </summary>
     public void Open(GroupMemberStateMachine member, GroupRecordQueue records) =>
         (Member, _records) = (member, records);
 
     /// <summary>
-    /// Passes an input to the member's state machine under the lock, appends the resulting records and schedules the
-    /// next tick. Does nothing once the gate has closed.
+    /// Passes an input to the member's state machine under the lock. Then appends the records that the state machine
+    /// has produced to the log, and sets the timer for the next tick. Does nothing once the gate has closed.
     /// </summary>
     public void Enter(Action<GroupMemberStateMachine>? input)
     {

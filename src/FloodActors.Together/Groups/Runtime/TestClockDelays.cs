@@ -1,7 +1,8 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Ends a retry delay that a handler has requested as soon as a test has advanced its clock to the delay's end. The
+/// Makes the retry delays that handlers request with <see cref="RetryAfterException"/> follow a test's fake clock. A
+/// member measures delays in real time, so this class ends a delay early once the fake clock has reached its end. The
 /// member's lock guards the class.
 /// </summary>
 internal sealed class TestClockDelays(TimeProvider clock)

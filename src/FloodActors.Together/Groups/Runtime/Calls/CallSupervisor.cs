@@ -1,11 +1,12 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Cancels the running handler calls whose timeout or quorum lease has expired. One dedicated thread does this for all
-/// members. The members' timers and inputs use the thread pool, so an application that starves the pool would otherwise
-/// keep its calls running after the member has lost the right to run them.
+/// Cancels a group member's running handler calls when they time out, or when the member's quorum lease (its
+/// time-limited permission to work, granted by a majority of nodes) expires. One dedicated thread checks all members. A
+/// member's own timer runs on the thread pool, so it would cancel the calls too late if the application starved that
+/// pool.
 /// </summary>
-/// <param name="gate">The member that this instance supervises.</param>
+/// <param name="gate">Gives access to the member that this instance supervises.</param>
 /// <param name="running">The member's running calls.</param>
 internal sealed class CallSupervisor(MemberGate gate, IReadOnlyCollection<MessageHandlerInvocation> running)
 {

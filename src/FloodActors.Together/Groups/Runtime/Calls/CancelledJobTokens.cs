@@ -3,9 +3,10 @@ using System.Collections.Concurrent;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// The cancellation tokens of the running handler calls whose job has been cancelled. A <see cref="MessageContext{T}"/>
-/// learns whether its job is cancelled by looking its token up here, because a field for that would change the public
-/// record. A token is removed when its call ends.
+/// The cancellation tokens of the running handler calls whose job has been cancelled, as opposed to calls that were
+/// cancelled for another reason, such as a timeout. A <see cref="MessageContext{T}"/> looks its token up here to learn
+/// whether its job is cancelled, so that this public record needs no additional field. A token is removed when its call
+/// ends.
 /// </summary>
 internal static class CancelledJobTokens
 {

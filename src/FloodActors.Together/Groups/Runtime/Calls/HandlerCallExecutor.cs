@@ -7,22 +7,23 @@ using FloodActors.Together.Recurring;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Runs a member's handler calls on dedicated threads, and cancels them. This is the step of an
-/// <see cref="AttemptLifecycle"/> that performs I/O.
+/// Runs a group member's handler calls on dedicated threads, and cancels them. <see cref="AttemptLifecycle"/> makes the
+/// decisions before and after each call, and this class reads the message and invokes the handler.
 /// </summary>
 internal sealed class HandlerCallExecutor(
     Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupHandler handler, MemberGate gate,
     MemberLogReader reader, GroupTelemetry telemetry, ILoggingAdapter log)
 {
     /// <summary>
-    /// If a call has waited this long for its thread, it first asks the member whether it may still start, because the
-    /// member may have lost the partition meanwhile.
+    /// If a handler call starts at least this long after the member requested it, the executor first asks the member to
+    /// confirm the call, because the message's partition may have moved to another member meanwhile.
     /// </summary>
     private const long DelayedStartMs = 500;
 
     /// <summary>
-    /// When a singleton task is paused, <see cref="Cancel"/> waits at most this long for another thread to cancel the
-    /// running call's token. The member's lock is held during that wait.
+    /// When a singleton task is paused, <see cref="Cancel"/> has another thread cancel the running call's token, and
+    /// waits at most this long for that. The pause is thus confirmed to the operator only after the task has been told
+    /// to stop. The member's lock is held during the wait.
     /// </summary>
     private const int CancellationWaitMs = 5_000;
 
@@ -36,7 +37,7 @@ internal sealed class HandlerCallExecutor(
     private readonly GroupNameDto _group = new(definition.Name, definition.Topic);
     private CallSupervisor? _supervisor;
 
-    /// <summary>Whether the caller runs inside one of this member's calls.</summary>
+    /// <summary>Whether the current code is running inside one of this member's handler calls.</summary>
     public bool IsInsideHandler
     {
         get
@@ -69,7 +70,9 @@ internal sealed class HandlerCallExecutor(
             log.Warning("The pause is confirmed although the task's cancellation still waits for its thread");
     }
 
-    /// <summary>Cancels the calls that outlive their member. The caller holds the member's lock.</summary>
+    /// <summary>
+    /// Cancels the handler calls that are still running when the member ends. The caller holds the member's lock.
+    /// </summary>
     public void CancelAll()
     {
         if (!definition.IsSingleton && InterruptionText.Of(_running, "this member has ended") is { } text)
@@ -121,8 +124,9 @@ internal sealed class HandlerCallExecutor(
     }
 
     /// <summary>
-    /// Returns null if the handler may be called. If an <see cref="IOutboxFence"/> forbids the call, because another
-    /// flood may be doing the outbox's work or the message's work is finished, returns the result to report instead.
+    /// Asks the node's <see cref="IOutboxFence"/>s whether the handler may be called for a message, and returns null if
+    /// so. Otherwise it returns the result to report instead of calling the handler: <c>Withheld</c> if another flood
+    /// may be in charge of the message's outbox, or <c>Obsolete</c> if the message was already handled or cancelled.
     /// The method may block on a database query.
     /// </summary>
     private HandlerCallResult? FindRefusal(FloodMessage? message)

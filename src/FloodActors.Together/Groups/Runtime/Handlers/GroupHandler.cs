@@ -38,7 +38,10 @@ internal abstract class GroupHandler : IDisposable
     /// <inheritdoc cref="Presence.GroupMembershipDto.JobSchedule"/>
     public virtual string? JobSchedule => null;
 
-    /// <summary>Adds the handler's own rules to the policy that the member's options describe.</summary>
+    /// <summary>
+    /// Lets a subclass adjust the delivery policy that was built from the member's options. A recurring job's handler,
+    /// for example, adds its limit on dead letters. The default returns the policy unchanged.
+    /// </summary>
     public virtual DeliveryPolicy Extend(DeliveryPolicy policy) => policy;
 
     /// <summary>Called once, before the first message.</summary>

@@ -3,18 +3,20 @@ using FloodActors.Storage;
 
 namespace FloodActors.Together.Groups;
 
-/// <summary>An attempt at a message, or a round of a singleton task, from its start to its outcome.</summary>
+/// <summary>
+/// Decides how each attempt at a message, or each run of a singleton task, starts and what its outcome means.
+/// </summary>
 /// <remarks>
 /// The <see cref="HandlerCallScheduler"/> chooses a message, and takes it through these steps:
 /// <list type="number">
 /// <item><see cref="TryRefuse"/> dead-letters or delays the message if its history allows no attempt now.</item>
 /// <item>
-/// <see cref="Begin"/> creates the call. If a process has crashed while it had the message's partition, the attempt is
-/// stored before the call starts, so that a message which kills its process runs out of attempts.
+/// <see cref="Begin"/> creates the handler call. If the previous owner of the message's partition has crashed, the
+/// attempt is recorded before the handler runs, so that a message which kills its process runs out of attempts.
 /// </item>
 /// <item>
-/// The driver runs the handler, until it returns or the scheduler gives it up. In production, that driver is
-/// <c>HandlerCallExecutor</c>, and a hosted handler class runs inside a <c>HandlerPipeline</c>.
+/// The handler runs until it returns, or until the scheduler stops waiting for it (abandons the call). In production,
+/// <c>HandlerCallExecutor</c> invokes the handler, through a <c>HandlerPipeline</c> if it is a hosted handler class.
 /// </item>
 /// <item><see cref="ResultOf"/> says what an exception of the handler means.</item>
 /// <item><see cref="End"/> finishes, cancels, postpones, retries or dead-letters the message.</item>
@@ -39,8 +41,9 @@ internal sealed class AttemptLifecycle(
     private const long WithheldRetryMs = 2_000;
 
     /// <summary>
-    /// The interval at which a held message is checked again. A message is held while it waits for a member that has a
-    /// handler for its type, or for the end of an abandoned call (one that was given up but still runs).
+    /// The interval at which a message is checked again in two cases: while it waits for a member that has a handler
+    /// for its type, and while it waits for an abandoned call to end. A call is abandoned when the member has stopped
+    /// waiting for it, although the handler is still running.
     /// </summary>
     private const long HoldMs = 5_000;
 
@@ -77,8 +80,8 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>
-    /// Creates a call. If the message may have crashed a process before, the attempt is recorded before it starts, so
-    /// that another crash counts against the message.
+    /// Creates a handler call. If the message may have crashed a process before, the attempt is recorded in the log
+    /// before the handler runs. A crash leaves no record of its own, so the attempt would otherwise not be counted.
     /// </summary>
     public MessageHandlerInvocation Begin(WorkItem item, AttemptHistory? history, long fencingToken, long sequence)
     {
@@ -133,22 +136,23 @@ internal sealed class AttemptLifecycle(
         if (call.IsAbandoned && !context.Definition.IsSingleton)
             context.Driver.OnJobFailed(
                 item.Id, item.Payload, $"{ReasonOf(call, result)} It has ignored its cancellation token.");
-        // If a later message replaces this one before its retry, the failure is treated as a rejection. The message is
-        // then dead-lettered at once, and the failure does not open the circuit breaker.
+        // A failed message that will be replaced before its retry is not retried. Treat its failure as if the handler
+        // had thrown DeadLetterException (Rejected), which dead-letters the message at once, and does not count towards
+        // opening the circuit breaker.
         return OnFailure(
             call, IsSuperseded(call, result) ? result with { Outcome = HandlerCallOutcome.Rejected } : result);
     }
 
     /// <summary>
-    /// Whether a message that replaces this one, such as a recurring job's next occurrence, is due before this one's
-    /// retry. An abandoned call is never superseded, because it is still running and may succeed, and the later message
-    /// would run beside it.
+    /// Whether a message that replaces the failed one, such as a recurring job's next occurrence, is due before the
+    /// failed one's retry. The result is false for an abandoned call, whose handler is still running. That handler may
+    /// yet succeed, and dead-lettering its message would let the replacement run at the same time.
     /// </summary>
     private bool IsSuperseded(MessageHandlerInvocation call, HandlerCallResult result) =>
         !call.IsAbandoned && Policy.TimeUntilSuperseded?.Invoke(call)?.TotalMilliseconds
             <= (result.Outcome == HandlerCallOutcome.Postponed ? result.RetryAfterMs : DelayMs(call.Attempt));
 
-    /// <summary>Spends an attempt, and then dead-letters the message or delays its next attempt.</summary>
+    /// <summary>Counts a failed attempt, and then dead-letters the message or delays its next attempt.</summary>
     private long? OnFailure(MessageHandlerInvocation call, HandlerCallResult result)
     {
         var (item, history) = (call.Item, attempts.GetOrAdd(call.Item.Id));
@@ -221,9 +225,9 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>
-    /// Lets the later messages with a cancelled message's ordering key start, although an abandoned call for the
-    /// cancelled message is still running. That message stays unfinished, because the call can still succeed. Returns
-    /// the time at which to check the message again.
+    /// Handles a cancelled message whose handler is still running, although the member has abandoned the call. The
+    /// message stays unfinished, because the call can still succeed, but later messages with the same ordering key no
+    /// longer wait for it. Returns the time at which to check the message again.
     /// </summary>
     public long AwaitAbandonedCall(WorkItem item)
     {
@@ -272,9 +276,10 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>
-    /// Undoes the start of a call that was withheld from its handler, because another flood may hold the lease for its
-    /// outbox's work. A message that is suspected of crashing a process stays suspected. A restarted process withholds
-    /// the message until the crashed process's lease has expired, and would otherwise forget each crash.
+    /// Handles a call that never reached the handler, because another flood may hold the lease on the message's outbox.
+    /// The attempt is not counted, and the message is tried again later. If the previous attempt ended in a crash
+    /// (<c>RunsAlone</c>), the history keeps saying so. After a crash, the restarted process withholds the message
+    /// until the dead process's lease expires, so clearing that state here would keep crashes from ever being counted.
     /// </summary>
     private long OnWithheld(MessageHandlerInvocation call)
     {
@@ -284,8 +289,9 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>
-    /// Finishes a message whose outbox row is gone, because another flood that shares the outbox's database has
-    /// finished or cancelled the work. The outcome is unknown here, so none is recorded.
+    /// Finishes a message without calling the handler. The message's outbox row has been deleted, which means that
+    /// another flood that shares the outbox's database has handled or cancelled the message. This member does not know
+    /// which, so it records no outcome.
     /// </summary>
     private long? OnObsolete(WorkItem item)
     {
@@ -319,7 +325,10 @@ internal sealed class AttemptLifecycle(
         return context.Now + StoreRetryMs;
     }
 
-    /// <summary>Takes back the attempt that a call has recorded. Returns false if it has recorded none.</summary>
+    /// <summary>
+    /// Reverts the attempt count that <see cref="Begin"/> has recorded in advance for a call, so that the call does not
+    /// count as an attempt. Returns false if nothing was recorded in advance.
+    /// </summary>
     private bool TryUndoStart(MessageHandlerInvocation call, AttemptState state)
     {
         if (!call.IsRecorded || attempts.Find(call.Item.Id) is not { } history) return false;
