@@ -3,8 +3,8 @@ using System.Data.Common;
 namespace FloodActors.EntityFrameworkCore.Tests.Keeping;
 
 /// <summary>
-/// Holds back an instance's first statement that contains one of some texts, and from then on the renewals of its lease.
-/// To the database, the instance then looks like a process that has frozen just before that statement.
+/// Holds back an instance's first statement that contains one of the given texts, and from then on the renewals of its
+/// lease. To the database, the instance then looks like a process that has frozen just before that statement.
 /// </summary>
 internal sealed class DatabaseFreezer
 {
