@@ -54,8 +54,9 @@ internal sealed record NodeOptions
     public string? Hocon { get; init; }
 
     /// <summary>
-    /// Whether the node lives only for one CLI command. The command may run in a service's container and inherit its
-    /// environment, so the node ignores the variables that set that service's own address, such as <c>Flood__Port</c>.
+    /// Whether the node lives only for one CLI command. Such a node ignores the environment variables that set a
+    /// service's address, such as <c>Flood__Port</c>. The command may run in the service's container and inherit those
+    /// variables, but they are meant for the service's own node.
     /// </summary>
     public bool IsTransient { get; init; }
 
@@ -139,8 +140,8 @@ internal sealed record NodeOptions
     }
 
     /// <summary>
-    /// Returns the <c>flood</c> variables without those that only a service's <c>AddFloodNode</c> reads, such as
-    /// <c>Flood__Port</c>. See <see cref="IsTransient"/>.
+    /// Returns the environment's <c>flood</c> section without the keys that configure a service's own node through
+    /// <c>AddFloodNode</c>, such as <c>Flood__Port</c>. <see cref="IsTransient"/> gives the reason.
     /// </summary>
     private static IConfigurationRoot WithoutServiceKeys(IConfigurationRoot environment)
     {

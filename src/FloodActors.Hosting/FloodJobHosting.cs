@@ -8,7 +8,10 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace FloodActors.Jobs;
 
-/// <summary>Registers jobs, which <see cref="IFloodJobs"/> or an outbox enqueues.</summary>
+/// <summary>
+/// Registers background jobs and their handlers. An application enqueues such a job through <see cref="IFloodJobs"/> or
+/// through a transactional outbox.
+/// </summary>
 /// <remarks>
 /// A job is encoded with the <see cref="IFloodCodec{T}"/> that is registered as a service, or else with the default
 /// codec.
@@ -23,7 +26,8 @@ public static class FloodJobHosting
     /// <c>flood-job.NAME</c>. Each job has its own topic, so the handler receives no jobs of other classes.
     /// </summary>
     /// <param name="services">
-    /// The services. They must include a flood with a store, and with the default <c>flood.message-id = content</c>.
+    /// The application's services. They must register a flood that has a store (a log on disk) and that derives message
+    /// ids from the messages' content, which is the default (<c>flood.message-id = content</c>).
     /// </param>
     /// <param name="name">Unique in the flood: 1 to 80 letters, digits, hyphens, underscores or dots.</param>
     /// <param name="configure">
@@ -60,11 +64,13 @@ public static class FloodJobHosting
     }
 
     /// <summary>
-    /// Adds a job without a handler, for a service that only enqueues it. The service with the handler must use the
-    /// same name. The call may be repeated, and may be combined with the one that adds the handler.
+    /// Adds a job without a handler, for an application that only enqueues it. The application that handles the job
+    /// must register it under the same name. This method may be called repeatedly for one job, and also in addition to
+    /// the overload that adds the handler.
     /// </summary>
     /// <param name="services">
-    /// The services. They must include a flood with a store, and with the default <c>flood.message-id = content</c>.
+    /// The application's services. They must register a flood that has a store (a log on disk) and that derives message
+    /// ids from the messages' content, which is the default (<c>flood.message-id = content</c>).
     /// </param>
     /// <param name="name">Unique in the flood: 1 to 80 letters, digits, hyphens, underscores or dots.</param>
     /// <param name="flood">The name of the flood.</param>
@@ -85,9 +91,10 @@ public static class FloodJobHosting
         var topic = JobTopics.Of(name);
         var job = new JobRegistration(name, typeof(TJob), flood, EncodeAsync);
         services.AddJobService(flood == Flood.DefaultName ? null : flood);
-        // This registration starts no handler, but a service that only enqueues needs it too. At the host's start, it
-        // checks the flood's settings, makes the job's consumer group known to this node even if no member has ever
-        // started, and lets the node answer queries about jobs.
+        // Make the host call CheckAsync when it starts, even in an application that only enqueues the job. CheckAsync
+        // starts no handler. It checks that the flood's settings allow jobs, makes the job's consumer group known to
+        // this node even if the group has never had a member, and lets this node answer other nodes' queries about
+        // jobs.
         return services.AddSingleton(job).AddRegistration(new(typeof(JobCatalog), Topic: "", flood, topic, CheckAsync)
         {
             Kind = HandlerKind.Service, Description = job.Description,
@@ -111,9 +118,10 @@ public static class FloodJobHosting
     }
 
     /// <summary>
-    /// Registers the job services of one flood under a service key, which is null for the default flood.
-    /// <see cref="IFloodJobs"/> is transient, so that it resolves the publish filters from its caller's scope. Unlike a
-    /// scoped service, it can also be injected into a singleton.
+    /// Registers <see cref="IFloodJobs"/> and <see cref="IFloodRecurringJobs"/> for one flood. The service key is the
+    /// flood's name, or null for the default flood. <see cref="IFloodJobs"/> must resolve the publish filters from its
+    /// caller's scope, so it cannot be a singleton. It is transient rather than scoped, so that a singleton can still
+    /// inject it.
     /// </summary>
     internal static IServiceCollection AddJobService(this IServiceCollection services, string? key)
     {

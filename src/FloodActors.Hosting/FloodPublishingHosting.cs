@@ -29,10 +29,10 @@ public static class FloodPublishingHosting
     }
 
     /// <summary>
-    /// Registers <see cref="IFloodPublisher"/> and the job services of one flood under a service key, which is null for
-    /// the default flood. The publisher is transient only if there are scoped publish filters, which must come from the
-    /// caller's scope. Otherwise it is a singleton, because an application's decorator of the publisher gets the same
-    /// lifetime, and may keep state that must not be lost between calls.
+    /// Registers <see cref="IFloodPublisher"/> and the job services for one flood. The service key is the flood's name,
+    /// or null for the default flood. If a publish filter is not a singleton, the publisher is transient, so that it
+    /// resolves the filter from its caller's scope. Otherwise the publisher is a singleton: if the application wraps it
+    /// in a decorator, the decorator inherits its lifetime, and a transient decorator would lose its state.
     /// </summary>
     internal static IServiceCollection AddPublisher(this IServiceCollection services, string? key)
     {

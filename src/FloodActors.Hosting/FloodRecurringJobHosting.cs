@@ -16,20 +16,22 @@ namespace FloodActors.Hosting;
 public static class FloodRecurringJobHosting
 {
     /// <summary>
-    /// Adds a job that one instance runs at each occurrence of a cron expression. Each occurrence is a message for a
-    /// consumer group with the job's name, so the job has a group's retries, dead letters and handler filters, and can
-    /// be paused.
+    /// Adds a job that runs on one instance of the application at each occurrence, which is a time that matches a cron
+    /// expression. Each occurrence is published as a message to a consumer group with the job's name. Like any such
+    /// group, the job has retries, dead letters and handler filters, and can be paused.
     /// </summary>
     /// <remarks>
     /// Runs do not overlap. Of the occurrences that come due during a run, a pause or an outage, only the latest runs.
-    /// By default a failed run is attempted 21 times, with delays that add up to an hour, or until the next occurrence
-    /// if that is sooner. <see cref="IFloodRecurringJobs"/> lists, triggers and reschedules the jobs.
+    /// By default a failing run gets up to 21 attempts, spread over about an hour. The retries end earlier if the next
+    /// occurrence is due before the next attempt. <see cref="IFloodRecurringJobs"/> lists, triggers and reschedules the
+    /// jobs.
     /// </remarks>
     /// <param name="services">The services. They must include a flood with a store.</param>
     /// <param name="name">Unique in the flood: 1 to 80 letters, digits, hyphens, underscores or dots.</param>
     /// <param name="cron">
-    /// Five fields, from the minute to the day of the week, or six that begin with the second, or a macro such as
-    /// <c>@daily</c>. With <c>@manual</c>, the job runs only when it is triggered.
+    /// A cron expression with five fields (minute, hour, day of the month, month, day of the week), optionally preceded
+    /// by a field for the seconds, or a macro such as <c>@daily</c>. With <c>@manual</c>, the job has no schedule, and
+    /// runs only through <see cref="IFloodRecurringJobs.TriggerAsync"/> or an operator's command.
     /// </param>
     /// <param name="options">The time zone and other options; null for UTC and the defaults.</param>
     /// <param name="flood">The name of the flood.</param>

@@ -15,7 +15,9 @@ internal static class AdminQueryNames
     /// <summary>A space and a text to find may follow this name.</summary>
     public const string Topics = "topics";
 
-    /// <summary>A query string with the job's message id follows this name, as in <c>jobs/status?id=ID</c>.</summary>
+    /// <summary>
+    /// The query for one job's status. The caller appends the job's message id, as in <c>jobs/status?id=ID</c>.
+    /// </summary>
     public const string JobStatus = "jobs/status";
 
     // A query string may follow the names of the paged lists.

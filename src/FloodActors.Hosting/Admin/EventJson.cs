@@ -65,8 +65,8 @@ internal sealed record DeadLetterJson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? TraceId, string? InnerError);
 
 /// <summary>
-/// A set of dead letters with the same error. <c>Label</c> is the error's text, and <c>Cause</c> is an id derived from
-/// that text, by which a request can select these dead letters.
+/// Summarizes the dead letters that have the same error. <c>Label</c> is the error's text. <c>Cause</c> is an id
+/// derived from that text, which a client of the HTTP API can send to select these dead letters.
 /// </summary>
 internal sealed record DeadLetterCauseJson(string Cause, string Label, int Count);
 
@@ -80,13 +80,17 @@ internal sealed record JobJson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Error, string? StartedAt,
     string? NextAttemptAt, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] ContentJson? Message);
 
-/// <remarks>The due time is null if the message is not a <see cref="JobOccurrence"/>.</remarks>
+/// <remarks>
+/// One run of a recurring job, which is a message on the job's topic. <c>DueAt</c> is null if that message cannot be
+/// decoded as a <see cref="JobOccurrence"/>.
+/// </remarks>
 internal sealed record RecurringRunJson(
     string Id, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? DueAt, JobGroupStatus Status);
 
 /// <remarks>
-/// <c>Reason</c> is null unless the command has changed nothing. The HTTP API reports that case as an error, and all
-/// its errors have a <c>Reason</c> field, so the field then repeats <c>Description</c>.
+/// The result of a command that cancels or retries a job. If the command has changed nothing, the HTTP API answers with
+/// an error status. Every error response must have a <c>Reason</c>, so <c>Reason</c> then repeats <c>Description</c>.
+/// Otherwise <c>Reason</c> is null.
 /// </remarks>
 internal sealed record JobCommandJson(
     JobCommandOutcome Outcome, string Description, string? Group, JobState? State, IReadOnlyList<string> Unconfirmed,

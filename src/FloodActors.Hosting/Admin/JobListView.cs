@@ -4,7 +4,7 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Hosting.Admin;
 
-/// <summary>Lists the jobs of all consumer groups that are running or wait for another attempt.</summary>
+/// <summary>Lists the jobs that are running or are waiting for another attempt, across all consumer groups.</summary>
 internal static class JobListView
 {
     /// <summary>A preview needs a topic, because JSON without one counts as invalid unless it is canonical.</summary>

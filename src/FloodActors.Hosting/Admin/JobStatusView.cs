@@ -7,15 +7,18 @@ namespace FloodActors.Hosting.Admin;
 /// <summary>Shows the state and history of one message in each consumer group of its topic.</summary>
 internal static class JobStatusView
 {
-    /// <summary>Writes the fields of a <see cref="JobStatus"/>. An id that is not found has an unknown state.</summary>
+    /// <summary>
+    /// Looks up the message whose id is in the query, and returns a function that writes its <see cref="JobStatus"/> as
+    /// JSON fields. If no message has that id, the status reports an unknown state; the method does not throw.
+    /// </summary>
     public static async Task<Action<Utf8JsonWriter>> ReadAsync(
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var id = query.MessageId ?? throw new ArgumentException("\"id\" is missing. Pass the id of a message.");
         var status = await new FloodJobClient(flood).GetStatusAsync(id, cancellation).ConfigureAwait(false);
-        // GetStatusAsync has just found the message, and the searcher remembers its position, so FindAsync does not
-        // search the log again. A client needs that position to fetch an old message from the history query, which
-        // scans only a limited part of the log per request.
+        // Add the message's position in the log to the response. The history query scans only a limited part of the log
+        // per request, so a client needs the position to fetch an old message with that query. FindAsync is cheap here,
+        // because JobLogSearcher has cached the position during GetStatusAsync.
         var logged = status.PublishedAt is null || flood.Settings.StorePath.Length == 0
             ? null : await JobLogSearcher.Of(flood).FindAsync(id, cancellation).ConfigureAwait(false);
         return json =>

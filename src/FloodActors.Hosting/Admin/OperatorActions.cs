@@ -6,7 +6,10 @@ namespace FloodActors.Hosting.Admin;
 
 /// <summary>The result of one of the <see cref="OperatorActions"/>.</summary>
 /// <param name="Write">Writes the result into an open JSON object.</param>
-/// <param name="Outcome">Selects the HTTP status. Only the actions that cancel or retry a job set it.</param>
+/// <param name="Outcome">
+/// The outcome from which the HTTP API derives its status code. Only the actions that cancel or retry a job pass a
+/// value other than the default.
+/// </param>
 internal sealed record OperatorActionResult(
     Action<Utf8JsonWriter> Write, JobCommandOutcome Outcome = JobCommandOutcome.Applied);
 
@@ -29,7 +32,10 @@ internal static class OperatorActions
     public static string UsageOf(string action) =>
         $"Send application/json: an object with the strings \"{string.Join("\", \"", Fields[action])}\".";
 
-    /// <summary>Runs an action.</summary>
+    /// <summary>
+    /// Runs the named action, such as <see cref="Pause"/>. The request is a JSON object with that action's
+    /// <see cref="Fields"/>.
+    /// </summary>
     /// <exception cref="ArgumentException">The request is invalid.</exception>
     /// <exception cref="KeyNotFoundException">The group or recurring job is unknown.</exception>
     public static async Task<OperatorActionResult> RunAsync(Flood flood, string action, ReadOnlyMemory<byte> request)
@@ -83,8 +89,9 @@ internal static class OperatorActions
     }
 
     /// <summary>
-    /// Describes the result of a job command, but omits the job's errors. They could reveal a message's content, and a
-    /// dashboard can allow commands while it forbids reading messages.
+    /// Converts the result of cancelling or retrying a job to JSON, without the errors of the job's failed attempts. An
+    /// error's text could reveal the message's content, and a dashboard can be configured to allow these commands while
+    /// it forbids reading messages.
     /// </summary>
     private static OperatorActionResult Describe(JobCommandResult result)
     {

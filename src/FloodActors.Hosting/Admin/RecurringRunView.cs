@@ -8,7 +8,10 @@ using FloodActors.Together.Recurring;
 
 namespace FloodActors.Hosting.Admin;
 
-/// <summary>Lists the retained runs of a recurring job, newest first. A run is a message of the job's topic.</summary>
+/// <summary>
+/// Lists the runs of a recurring job, newest first. Each run is a message on the job's topic, so the list has only the
+/// runs whose messages are still in this node's log.
+/// </summary>
 internal static class RecurringRunView
 {
     /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
@@ -26,8 +29,9 @@ internal static class RecurringRunView
         };
         var (found, reached) = await HistoryView.ScanBackwardsAsync(reader, range, limit, _ => true, cancellation)
             .ConfigureAwait(false);
-        // The status of an unfinished run is requested from the members of the job's consumer group, and a member may
-        // not answer. The lookups run concurrently, so that their waits do not add up.
+        // Look up the statuses of all runs concurrently. For an unfinished run, the lookup asks the members of the
+        // job's consumer group, and may have to wait for a member that does not answer. In sequence, those waits would
+        // add up.
         var runs = await Task.WhenAll(found.Select(DescribeAsync)).ConfigureAwait(false);
         return json =>
         {

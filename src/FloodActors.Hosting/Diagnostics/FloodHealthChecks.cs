@@ -164,9 +164,9 @@ internal static class FloodHealthChecks
     {
         foreach (var subscriber in await flood.SubscribersAsync().WaitAsync(QueryTimeout).ConfigureAwait(false))
         {
-            // Skip a recurring job's subscription if this node does not run the job, for example because it was removed
-            // from the code, or if the job is no longer failing. The dead letters of its old runs are then not a
-            // problem.
+            // The dead letters of a recurring job are its failed runs, and they remain after the job has recovered.
+            // They must not degrade the health check forever, so skip the job's subscription if the job is no longer
+            // failing, or if this node does not run the job, for example because it was removed from the code.
             if (subscriber.Topic == RecurringJobStore.TopicOf(subscriber.Name)
                 && GroupRegistry.Find(flood, GroupDefinition.IdOf(subscriber.Topic, subscriber.Name))
                     is null or { JobStatus.IsFailing: false }) continue;

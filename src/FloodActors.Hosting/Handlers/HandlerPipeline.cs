@@ -3,9 +3,10 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.Hosting;
 
 /// <summary>
-/// Calls the application's handler classes, each time in a new service scope. A message passes through the filters in
-/// the order of their registration, then through the <see cref="IHandlerInbox"/> that covers the handler, if there is
-/// one, and then reaches the handler.
+/// Calls the application's handler classes, each time in a new service scope. A message passes through the
+/// <see cref="IFloodHandlerFilter"/> services in the order of their registration, then through the handler's
+/// <see cref="IHandlerInbox"/> if it has one, and then reaches the handler. An inbox records handled messages in the
+/// application's database, so that duplicates are skipped.
 /// </summary>
 internal static class HandlerPipeline
 {

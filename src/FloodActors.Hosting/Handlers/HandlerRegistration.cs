@@ -1,9 +1,9 @@
 namespace FloodActors.Hosting;
 
 /// <summary>
-/// A handler class or another component that <see cref="FloodHandlerService"/> starts. For a consumer,
-/// <c>DurableName</c> is the name of its consumer group. <c>Topic</c> is empty unless <see cref="HandlesMessages"/> is
-/// true.
+/// Describes a message handler or a background task that <see cref="FloodHandlerService"/> starts with the host. If
+/// <see cref="Kind"/> is <see cref="HandlerKind.Consumer"/>, <c>DurableName</c> is the name of the handler's consumer
+/// group. <c>Topic</c> is empty unless <see cref="HandlesMessages"/> is true.
 /// </summary>
 internal sealed record HandlerRegistration(
     Type Handler, string Topic, string FloodName, string? DurableName,
@@ -37,6 +37,8 @@ internal enum HandlerKind
     RecurringJob,
     Singleton,
 
-    /// <summary>The library's own background work, such as an outbox's relay.</summary>
+    /// <summary>
+    /// The library's own startup or background work, such as the task that publishes the rows of an outbox table.
+    /// </summary>
     Service,
 }

@@ -7,23 +7,27 @@ namespace FloodActors.Hosting;
 internal interface IHandlerInbox
 {
     /// <summary>
-    /// True if the inbox wraps each handler that it covers in a transaction; false if handlers call the inbox
-    /// explicitly. If inboxes of both kinds cover a handler, only the wrapping one is used.
+    /// True if the inbox itself runs a handler in a database transaction; false if the handler's code must call the
+    /// inbox explicitly. If an inbox of each kind applies to a handler (see <see cref="Covers"/>), only the one that
+    /// wraps handlers is used.
     /// </summary>
     bool WrapsHandlers { get; }
 
     /// <summary>Throws if the inbox cannot work. Each handler awaits the result before it starts.</summary>
     Task CheckAsync();
 
-    /// <summary>Starts the inbox's metrics and background work.</summary>
+    /// <summary>
+    /// Starts the inbox's metrics and any background work, such as deleting old records of handled messages. Returns
+    /// the function that stops them.
+    /// </summary>
     StopHandler Start();
 
     /// <summary>True if the inbox applies to the consumer groups and durable subscriptions of a name.</summary>
     bool Covers(string flood, string name);
 
     /// <summary>
-    /// Calls the handler. An inbox that <see cref="WrapsHandlers"/> skips the call if its database has a receipt, which
-    /// is the record that this message has already been handled under <paramref name="name"/>.
+    /// Calls the handler. If <see cref="WrapsHandlers"/> is true, the call is skipped when the inbox's database records
+    /// that the consumer group or durable subscription <paramref name="name"/> has already handled this message.
     /// </summary>
     Task HandleAsync(
         IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, CancellationToken cancellation);

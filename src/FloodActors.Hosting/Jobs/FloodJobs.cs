@@ -4,10 +4,10 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.Hosting.Jobs;
 
 /// <summary>
-/// Implements <see cref="IFloodJobs"/> for one flood and one service scope. The flood is not resolved until a method is
-/// called, so that injecting this service starts no node.
+/// Implements <see cref="IFloodJobs"/> for one flood and one service scope. Resolving a flood starts its node, so this
+/// class resolves the flood only when a method is first called, and not when the class is injected.
 /// </summary>
-/// <param name="scope">The provider that has created the service, and from which the publish filters come.</param>
+/// <param name="scope">The caller's service scope, from which the publish filters are resolved.</param>
 /// <param name="floodName">The name of the flood.</param>
 internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFloodJobs
 {

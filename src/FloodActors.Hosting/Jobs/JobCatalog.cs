@@ -11,7 +11,9 @@ internal sealed class JobCatalog(IServiceProvider root, IEnumerable<JobRegistrat
     /// <summary>
     /// Returns the registration of the job's runtime class, or else the registration of <typeparamref name="TJob"/>.
     /// </summary>
-    /// <exception cref="InvalidOperationException">Neither is registered, or the flood cannot have jobs.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// Neither class is registered in this flood, or the flood's settings do not allow jobs, as when it has no store.
+    /// </exception>
     public JobRegistration Find<TJob>(TJob job, Flood flood)
     {
         var type = job?.GetType() ?? throw new ArgumentNullException(nameof(job));
@@ -20,12 +22,13 @@ internal sealed class JobCatalog(IServiceProvider root, IEnumerable<JobRegistrat
         registration.ThrowIfUnsupported(flood);
         return registration;
 
-        // A registration may name its flood by the flood's configuration section, such as "MarketData" for
-        // "market-data". If the names differ, resolve the registration's flood and compare its real name.
+        // One flood can have two names: its configuration section may be "MarketData" while Flood.Name is
+        // "market-data". A registration may use either, so if the names differ, look up the flood that the registration
+        // names and compare that flood's Name.
         bool IsInFlood(JobRegistration one) => one.FloodName == flood.Name || FloodOf(one.FloodName).Name == flood.Name;
     }
 
-    /// <summary>Returns a flood, which starts if it is not running yet.</summary>
+    /// <summary>Returns the flood with this name, and starts it if it is not running yet.</summary>
     public Flood FloodOf(string name) => root.GetRequiredService<RunningHandlers>().FloodOf(name, "A job");
 
     private string DescribeMissing(Type type, Flood flood)

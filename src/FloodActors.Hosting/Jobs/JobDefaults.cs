@@ -9,8 +9,9 @@ internal static class JobDefaults
     public static readonly TimeSpan HandlerTimeout = TimeSpan.FromHours(1);
 
     /// <summary>
-    /// The delays between attempts. Each read returns a new instance, because the configuration binder modifies the
-    /// instance that it finds, and would otherwise change the default for every job.
+    /// The delays between attempts. Each read returns a new object, because binding a job's options from the
+    /// configuration modifies this object in place. With a shared object, one job's settings would change the default
+    /// for every job.
     /// </summary>
     public static RetryBackoff Backoff => new() { Initial = TimeSpan.FromSeconds(1), Max = TimeSpan.FromMinutes(5) };
 

@@ -1,12 +1,12 @@
 namespace FloodActors.Hosting.Jobs;
 
-/// <summary>Checks the name of a job or a recurring job, which becomes a part of its topic.</summary>
+/// <summary>Validates the name of a job or a recurring job. The name becomes a part of the job's topic name.</summary>
 internal static class JobName
 {
     private const int MaxLength = 80;
 
     /// <param name="name">The name.</param>
-    /// <param name="kind">The kind of job, for the error message.</param>
+    /// <param name="kind">"job" or "recurring job", for the error message.</param>
     public static void ThrowIfInvalid(string name, string kind)
     {
         ArgumentNullException.ThrowIfNull(name);

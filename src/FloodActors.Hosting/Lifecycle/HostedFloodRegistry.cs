@@ -24,8 +24,9 @@ internal sealed class HostedFloodRegistry : Setup
         new(system => ServicesOf(system).GetService<IHostEnvironment>()?.ApplicationName);
 
     /// <summary>
-    /// Gives a temporary store to a flood that has no configured store path, if <see cref="KeepsRows"/> is true for it.
-    /// Such a flood can afford to lose its store, because its outbox's database holds the unfinished work.
+    /// Gives a temporary store to a flood that has no configured store path, if the flood has an outbox that keeps each
+    /// message in the application's database until it has been handled (see <see cref="KeepsRows"/>). Losing the store
+    /// then loses none of the outbox's work, because the unfinished messages are still in the database.
     /// </summary>
     public static TemporaryStoreSetup TemporaryStores { get; } = new(KeepsRows);
 
@@ -60,8 +61,10 @@ internal sealed class HostedFloodRegistry : Setup
         DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
 
     /// <summary>
-    /// Whether one of the flood's outboxes has <c>KeepUntilFinished</c>. The database then holds the unfinished work
-    /// and coordinates the instances, so the flood needs neither seeds nor a path for its store.
+    /// Whether one of the flood's outboxes has the option <c>KeepUntilFinished</c>, which keeps each message's row in
+    /// the application's database until the message has been handled. Such a flood needs no store path, because the
+    /// database holds the unfinished work. It needs no seed nodes either, because a lease in the database decides which
+    /// instances do that work.
     /// </summary>
     public static bool KeepsRows(ActorSystem system, string name) =>
         ServicesOf(system).GetServices<IOutboxStatus>().Any(outbox => outbox.FloodName == name && outbox.KeepsRows);

@@ -14,8 +14,10 @@ internal interface IOutboxStatus
     bool KeepsRows { get; }
 
     /// <summary>
-    /// Keeps this node from handling the outbox's messages while another flood holds the lease in the outbox's
-    /// database. Null unless <see cref="KeepsRows"/> is true. Reading the property starts the flood.
+    /// The guard that stops this node from handling the outbox's messages while another flood holds the outbox's lease.
+    /// The lease is a lock in the outbox's database, which lets only one of the floods that share the database handle
+    /// those messages. Null unless <see cref="KeepsRows"/> is true. Reading this property starts the flood if it is not
+    /// running yet.
     /// </summary>
     IOutboxFence? Fence { get; }
 

@@ -4,8 +4,10 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Hosting.Recurring;
 
 /// <summary>
-/// Recognises expressions that were written for Quartz or AWS. Both require a <c>?</c> in one of the two fields for the
-/// day, and number the weekdays from 1 for Sunday. Quartz starts with the second, and AWS ends with the year.
+/// Recognises cron expressions that were written for the Quartz scheduler or for AWS, and that this library could
+/// misread. Both dialects require a <c>?</c> as either the day of the month or the day of the week. Both number Sunday
+/// as 1, whereas this library numbers it as 0. A Quartz expression starts with a field for the seconds, and an AWS
+/// expression ends with a field for the year.
 /// </summary>
 internal static partial class CronDialect
 {
@@ -16,13 +18,16 @@ internal static partial class CronDialect
 
     private static readonly string[] Days = ["SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT", "SUN"];
 
-    /// <summary>Matches the number of a weekday, but not a step or the ordinal after a <c>#</c>.</summary>
+    /// <summary>
+    /// Matches a weekday's number in the day-of-week field. It does not match the 2 in <c>*/2</c> (every second day) or
+    /// in <c>FRI#2</c> (the second Friday).
+    /// </summary>
     [GeneratedRegex("(?<![#/0-9])0?[0-7]")]
     private static partial Regex DayNumber { get; }
 
     /// <summary>
-    /// Returns a sentence that says how a valid expression is read here, if Quartz or AWS would read it differently;
-    /// otherwise null.
+    /// If Quartz or AWS would interpret a valid expression differently from this library, returns a text that explains
+    /// this library's interpretation; otherwise null. The text continues a sentence whose subject is the expression.
     /// </summary>
     public static string? DescribeAmbiguity(string[] fields)
     {
@@ -44,8 +49,9 @@ internal static partial class CronDialect
             + $"'{JobDefinitionDto.Manual}'.";
 
     /// <summary>
-    /// Whether the expression has six fields, and a <c>?</c> as the third or fifth. Those are the day of the month and
-    /// the day of the week in AWS, whereas Quartz has them as the fourth and sixth.
+    /// Whether the expression looks like one for AWS: it has six fields, and a <c>?</c> as the third or fifth. A
+    /// <c>?</c> belongs in the day of the month or the day of the week, which are the third and fifth fields in AWS,
+    /// but the fourth and sixth in Quartz.
     /// </summary>
     private static bool IsAws(string[] fields) => fields is [_, _, "?", _, _, _] or [_, _, _, _, "?", _];
 

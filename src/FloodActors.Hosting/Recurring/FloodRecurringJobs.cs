@@ -6,7 +6,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting.Recurring;
 
-/// <summary>The recurring jobs of one flood. The flood is resolved at the first call.</summary>
+/// <summary>
+/// Implements <see cref="IFloodRecurringJobs"/> for one flood. Resolving a flood starts its node, so this class
+/// resolves the flood only when a method is first called, and not when the class is injected.
+/// </summary>
 internal sealed class FloodRecurringJobs(IServiceProvider root, string floodName) : IFloodRecurringJobs
 {
     private static readonly TimeSpan StartTimeout = TimeSpan.FromSeconds(10);
@@ -41,8 +44,9 @@ internal sealed class FloodRecurringJobs(IServiceProvider root, string floodName
         ChangeAsync(name, _ => null, cancellation);
 
     /// <summary>
-    /// Parses an override's expression, and refuses one that Quartz or AWS would read differently. An expression in the
-    /// code only logs a warning for that, but the user who types an override would not see the log.
+    /// Parses the cron expression of an override, and throws if Quartz or AWS would interpret it differently from this
+    /// library. When a job is registered in code, such an expression only causes a warning in the log. An override is
+    /// refused instead, because the user who types it would not see the log.
     /// </summary>
     private static JobDefinitionDto Parse(string name, string cron, string timeZone)
     {
@@ -62,9 +66,10 @@ internal sealed class FloodRecurringJobs(IServiceProvider root, string floodName
     }
 
     /// <summary>
-    /// Waits until a node that has just started has registered its own jobs and received its peers' jobs. That may
-    /// never happen, because the peers may be gone, or this node may not reach a majority of a job's <c>Quorum</c>
-    /// nodes. The wait therefore has a time limit, and is not repeated once it has ended.
+    /// Waits until this node has registered its own recurring jobs and received those of its peers, so that a call just
+    /// after startup does not report a job as unknown. That may never happen: the peers may be gone, or a job's
+    /// <c>Quorum</c> option may require a majority of nodes that this node cannot reach. The wait therefore has a time
+    /// limit, and later calls do not wait again.
     /// </summary>
     private async Task AwaitStartAsync(CancellationToken cancellation)
     {

@@ -7,8 +7,8 @@ namespace FloodActors.Hosting;
 /// <summary>The message that the handler of a recurring job receives.</summary>
 /// <param name="Job">The name of the job.</param>
 /// <param name="DueAt">
-/// The time of the occurrence, in UTC. It is the same for every attempt, however late. If the run was triggered, it is
-/// the time of that request.
+/// The time for which the run was scheduled, in UTC. It is the same for every attempt, however late. For a run that was
+/// triggered on demand, it is the time at which the run was triggered.
 /// </param>
 public sealed record JobOccurrence(
     [property: JsonPropertyName("job")] string Job, [property: JsonPropertyName("dueAt")] DateTimeOffset DueAt)
@@ -31,7 +31,8 @@ public sealed record JobOccurrence(
         }
         catch (JsonException)
         {
-            // The job's group reports such a message as undecodable.
+            // The error need not be reported here. The job's consumer group reports it when it tries to decode the same
+            // message for the handler.
             return null;
         }
     }

@@ -6,9 +6,9 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.Hosting.Recurring;
 
 /// <summary>
-/// Stores the latest attempt of a recurring job, which the job's status shows. Each update reads the stored record
-/// after the previous update has been written, so this instance's updates apply in the order in which they were
-/// requested.
+/// Maintains one stored record per recurring job, which describes the job's latest attempt and appears in the job's
+/// status. An update reads the record, changes it and writes it back. This object runs its updates one at a time, in
+/// the order of the calls, so that none of them overwrites a later one.
 /// </summary>
 internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger logger)
 {
@@ -29,8 +29,9 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
     }
 
     /// <summary>
-    /// Records the result of an attempt. If the job's consumer group has stopped waiting for the handler, or has
-    /// already finished the message, the result is recorded only under the conditions below.
+    /// Records the result of an attempt, unless a late result would overwrite newer information. A result is late if
+    /// the job's consumer group has abandoned the call (stopped waiting for a handler that ignored its cancellation
+    /// token), or has already finished or dead-lettered the run's message.
     /// </summary>
     public Task EndAsync(MessageHandlerInvocation call, JobRunDto run, string result, string? error = null)
     {
@@ -39,27 +40,29 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
         {
             var (isOwn, ended) = (latest?.Id == run.Id, End(run, result, error));
             if (latest is null || !(isAbandoned || isClosed)) return ended;
-            // The result is late. The group still accepts a late success, so record one, unless the record already
-            // belongs to a later run. Any other late result only replaces this run's "running", and only if the group
-            // was still waiting for the handler.
+            // The result is late. The consumer group counts even a late success, so record a success, unless the stored
+            // record now describes another run. Record any other result only if the stored record still shows this run
+            // as running and the call was not abandoned. OnFailed or OnCancelled records the end of an abandoned call.
             if (result == JobRunDto.Success) return isOwn ? ended : null;
             return !isAbandoned && isOwn && latest.Result == JobRunDto.Running ? ended : null;
         });
     }
 
     /// <summary>
-    /// Records that an occurrence was cancelled. Like a success, that keeps the job from counting as overdue.
+    /// Records that a run was cancelled. The job's status treats a cancelled run like a successful one, so it does not
+    /// report the job as overdue for that run.
     /// </summary>
     public void OnCancelled(MessageId id, DateTimeOffset? dueAt) => UpdateAsync(latest =>
         latest?.Id == id ? End(latest, JobRunDto.Cancellation)
-        // The record is about another message. If the cancelled one has a due time, it never started, and gets a new
-        // record. A message that is not in memory, such as an earlier run's dead letter, has no due time, and leaves
-        // the record unchanged.
+        // The stored record describes another run. The caller passes dueAt only if the cancelled run's message is in
+        // memory. That run was then waiting to start, so it becomes the latest run. Without dueAt, as when the dead
+        // letter of an earlier run is cancelled, keep the stored record.
         : dueAt is { } time ? End(Create(id, time, latest), JobRunDto.Cancellation) : null);
 
     /// <summary>
-    /// Records a failure that the handler has not reported itself, such as an ignored timeout or an undecodable
-    /// message. A failure that is already recorded stays as it is.
+    /// Records a failure that the consumer group has detected, and that may never reach <see cref="EndAsync"/>: for
+    /// example, the handler keeps running after its timeout, or the message cannot be decoded. If the stored record
+    /// already shows this run as failed, it is left unchanged.
     /// </summary>
     public void OnFailed(MessageId id, DateTimeOffset? dueAt, string reason) => UpdateAsync(latest =>
         latest?.Id != id ? End(Create(id, dueAt ?? flood.ScheduleTime, latest), JobRunDto.Failure, reason)
@@ -92,7 +95,10 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
         };
     }
 
-    /// <summary>Replaces the stored record with the function's result, unless that is null.</summary>
+    /// <summary>
+    /// Queues an update that passes the stored record to <paramref name="change"/> and stores the result. If the result
+    /// is null, the record is left unchanged.
+    /// </summary>
     private Task UpdateAsync(Func<JobRunDto?, JobRunDto?> change)
     {
         lock (_gate)

@@ -30,10 +30,13 @@ internal sealed class JobSchedule
             ? ZonedCronExpression.Parse(job, other.Cron, other.TimeZone) : registered;
     }
 
-    /// <summary>The expression that applies: the override's if there is one, and otherwise the code's.</summary>
+    /// <summary>
+    /// The cron expression in effect. That is the job's override, which an operator sets at run time, if there is one.
+    /// Otherwise it is the expression with which the application's code has registered the job.
+    /// </summary>
     public ZonedCronExpression Expression { get; }
 
-    /// <summary>The expression and zone in the code.</summary>
+    /// <summary>The cron expression and time zone with which the application's code registers the job.</summary>
     public JobDefinitionDto Registered => _registered.Definition;
 
     public bool IsOverridden => _override?.Schedule is not null;
@@ -42,7 +45,9 @@ internal sealed class JobSchedule
     public static JobSchedule Parse(string job, string? cron, RecurringJobOptions options) =>
         new(job, ZonedCronExpression.Parse(job, cron, options.TimeZone, nameof(options)), options.MaxDelay, null);
 
-    /// <summary>Returns this schedule with the job's stored override applied.</summary>
+    /// <summary>
+    /// Returns a schedule in which the given override, set by an operator, replaces the registered expression.
+    /// </summary>
     /// <exception cref="ArgumentException">
     /// This instance cannot use the override, for example because its machine lacks the override's time zone.
     /// </exception>
@@ -50,8 +55,9 @@ internal sealed class JobSchedule
         change == _override ? this : new(_job, _registered, _maxDelay, change);
 
     /// <summary>
-    /// Like <see cref="With"/>, but returns null instead of throwing. The caller need not report an unusable override,
-    /// because <see cref="OccurrencePublisher"/> calls <see cref="With"/> and fails with that error.
+    /// Like <see cref="With"/>, but returns null if this instance cannot use the override. The caller need not log
+    /// that, because the task that publishes the job's occurrences (<see cref="OccurrencePublisher"/>) calls
+    /// <see cref="With"/>, and so reports the error by failing.
     /// </summary>
     public JobSchedule? TryWith(JobOverrideDto? change)
     {
@@ -68,12 +74,16 @@ internal sealed class JobSchedule
     public DateTimeOffset NextAfter(DateTimeOffset time) => Expression.NextAfter(time);
 
     /// <summary>
-    /// Returns the due time of the occurrence that follows the run due at <paramref name="dueAt"/>. If that run fails,
-    /// it is retried only until the returned time.
+    /// Returns when the next occurrence is due after the run that was due at <paramref name="dueAt"/>. The next
+    /// occurrence supersedes a failed run, so the returned time is the deadline for that run's retries.
     /// </summary>
     public DateTimeOffset SuccessorOf(DateTimeOffset dueAt) => NextAfter(Max(dueAt, _override?.Since ?? dueAt));
 
-    /// <summary>Returns the step that updates the stored schedule to this one; null if it is up to date.</summary>
+    /// <summary>
+    /// Compares this instance's schedule with <paramref name="stored"/>, the job's schedule and progress that all
+    /// instances share. Returns the step that brings the stored value into line with this schedule, or null if no
+    /// change is needed.
+    /// </summary>
     public ScheduleStep? Adopt(JobScheduleDto? stored, DateTimeOffset startedAt, DateTimeOffset now)
     {
         if (stored is null) return new(StartAfter(Min(startedAt, now)));
@@ -82,16 +92,17 @@ internal sealed class JobSchedule
                 StartAfter(now),
                 Warning: $"has reached {stored.Last:u}, which is in the future. It continues from now, and "
                     + "may repeat a run. Check the clocks of its instances");
-        // A new schedule starts after the latest occurrence that the previous schedule has published, so that no period
-        // runs twice.
+        // If the schedule has changed, start the new one no earlier than stored.Last, the time up to which the previous
+        // schedule has already published its occurrences. Otherwise the job could run twice for the same period.
         if (FindChange(stored, startedAt, now) is { } changedAt)
         {
             var start = Max(stored.Last, Min(changedAt, now));
             return new(StartAfter(start), Warning: DescribeOmission(stored, start, now));
         }
-        // While an override turns the job off, keep moving stored.Last past the occurrences of the schedule in the
-        // code. An instance of an earlier release ignores overrides. If it took over the job, it would otherwise regard
-        // those occurrences as missed, and run the latest one.
+        // An override has turned the job off, but an occurrence of the registered expression has passed. Advance
+        // stored.Last, the time up to which occurrences count as done, to now. An instance with an older release of
+        // FloodActors ignores overrides. If it took over the job and found an old stored.Last, it would treat that
+        // occurrence as missed and run it.
         if (stored.Definition.IsManual && _registered.NextAfter(stored.Last) <= now) return new(StartAfter(now));
         // The schedule is unchanged. Compute the next occurrence again anyway, because the instance that stored it may
         // have different time zone data.
@@ -108,7 +119,9 @@ internal sealed class JobSchedule
     /// <param name="lastRun">The job's latest attempt.</param>
     /// <param name="now">The current time.</param>
     /// <param name="delayedUntil">
-    /// The time that is compared with the due time to decide whether to warn of a late run; null for no such warning.
+    /// The time up to which the run counts as delayed, normally <paramref name="now"/>. If it is more than
+    /// <see cref="RecurringJobStatus.Grace"/> after the due time, the step warns that the run is late. Null turns that
+    /// warning off.
     /// </param>
     public ScheduleStep Advance(
         JobScheduleDto stored, JobRunDto? lastRun, DateTimeOffset now, DateTimeOffset? delayedUntil = null)
@@ -134,21 +147,22 @@ internal sealed class JobSchedule
     private static DateTimeOffset Max(DateTimeOffset first, DateTimeOffset second) => first > second ? first : second;
 
     /// <summary>
-    /// Returns the time after which this schedule's occurrences begin, or null if it continues the stored schedule. An
-    /// override begins when it was set. A schedule that was changed in the code begins at <paramref name="startedAt"/>,
-    /// when this instance started.
+    /// Returns the time at which this schedule takes over from the stored one, or null if the schedule has not changed.
+    /// Only occurrences after that time run. An override takes over at the time when it was set. An expression that was
+    /// changed in the code takes over at <paramref name="startedAt"/>, when this instance started.
     /// </summary>
     private DateTimeOffset? FindChange(JobScheduleDto stored, DateTimeOffset startedAt, DateTimeOffset now)
     {
-        // When an override has been set or removed, the schedule begins anew even if the expression equals the stored
-        // one. The job may have been turned off and on again while no instance ran, and the occurrences in between must
-        // not run.
+        // Setting or removing an override counts as a change even if the resulting expression equals the stored one.
+        // For example, an operator may have turned the job off and on again while no instance was running. The stored
+        // expression is then the same, but the occurrences from the time when the job was off must not run.
         if (FindUnappliedOverride(stored) is { } since && since > stored.Last)
             return IsOverridden || stored.InCode == Registered ? since : Max(since, startedAt);
         if (stored.Definition == Expression.Definition) return null;
-        // A changed schedule normally begins at this instance's start. If the stored schedule is "@manual", the new one
-        // begins at most a minute ago instead. This instance may have been up for days while another instance, with
-        // "@manual", was in charge of the schedule, and the occurrences of those days must not run.
+        // The expression has changed, so it normally takes over at this instance's start. If the stored expression is
+        // "@manual" (no automatic runs), go back at most Grace (one minute) from now. This instance may have been up
+        // for days while another instance, whose code says "@manual", controlled the schedule. The job was off during
+        // those days, so their occurrences must not run now.
         return stored.Definition.IsManual ? Max(startedAt, now - RecurringJobStatus.Grace) : startedAt;
     }
 
@@ -159,7 +173,10 @@ internal sealed class JobSchedule
     private DateTimeOffset? FindUnappliedOverride(JobScheduleDto stored) =>
         _override?.Since == stored.OverriddenAt ? null : _override?.Since;
 
-    /// <summary>Says which occurrences get no run if this schedule replaces the stored one; otherwise null.</summary>
+    /// <summary>
+    /// Returns a warning that names the due occurrences which are skipped when this schedule replaces the stored one,
+    /// or null if none are skipped.
+    /// </summary>
     private string? DescribeOmission(JobScheduleDto stored, DateTimeOffset start, DateTimeOffset now) =>
         stored.Next <= now ? $"has a new schedule, and omits what the previous one has had due since {stored.Next:u}"
         : stored.Definition.IsManual && FindUnappliedOverride(stored) is { } since && NextAfter(since) <= start
@@ -167,8 +184,10 @@ internal sealed class JobSchedule
         : null;
 
     /// <summary>
-    /// Finds the latest due occurrence by bisection. Only <see cref="NextAfter"/> computes times, so a late instance
-    /// gives an occurrence the same time, and thus the same message id, as a punctual instance.
+    /// Finds the latest occurrence at or before <paramref name="now"/> by binary search, starting from the occurrence
+    /// <paramref name="due"/>. The result always comes from <see cref="NextAfter"/>, so every instance computes exactly
+    /// the same time for an occurrence, however late it is. That matters because the message id is derived from this
+    /// time, and equal ids let the flood drop a duplicate run.
     /// </summary>
     private DateTimeOffset FindLatest(DateTimeOffset due, DateTimeOffset now)
     {

@@ -5,8 +5,9 @@ using FloodActors.Together.Recurring;
 namespace FloodActors.Hosting.Recurring;
 
 /// <summary>
-/// Calls the handler of a recurring job, and records each attempt for the operator. All occurrences have one ordering
-/// key, so they never overlap.
+/// Calls the handler of a recurring job, and records each attempt so that the job's status can show it. All of the
+/// job's messages have the same ordering key, and a consumer group handles the messages of one key one at a time, so
+/// runs never overlap.
 /// </summary>
 internal sealed class OccurrenceHandler(
     Flood flood, string job, JobSchedule schedule, RecurringJobOptions options, JobRunRecorder runs, Type handlerClass,
@@ -69,9 +70,10 @@ internal sealed class OccurrenceHandler(
     private static (string Result, string? Error) Describe(MessageHandlerInvocation call, Exception error) =>
         error is RetryAfterException { CountsAsAttempt: false } ? (JobRunDto.Postponement, null)
         : call.TimedOutAt is not null ? (JobRunDto.Failure, "The handler did not finish within its HandlerTimeout.")
-        // The handler's token has fired, normally because of a rebalance or a shutdown. Another instance then repeats
-        // the attempt, so record it as interrupted, and not as failed. If somebody has cancelled the run instead,
-        // OnJobCancelled replaces this result.
+        // The handler's cancellation token has fired, normally because this instance is shutting down or the consumer
+        // group has moved the job to another instance. The attempt will be repeated, so record it as interrupted, and
+        // not as failed. If the token fired because a user cancelled the run, OnJobCancelled later overwrites this
+        // result with "cancelled".
         : call.IsCancelled ? (JobRunDto.Interruption, null)
         : (JobRunDto.Failure, DeadLetterReason.Describe(error));
 

@@ -24,23 +24,27 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
     public ReadAheadQueue? Input { get; init; }
 
     /// <summary>
-    /// The address that the node dials. If the given address has a DNS name, but the peer accepts messages only at its
-    /// IP address, the IP address replaces the name; see <see cref="PeerAliasResolver"/>.
+    /// The address that this node dials. An Akka peer accepts messages only for the address that it advertises as its
+    /// own. If the user gave a DNS name and the peer advertises one of that name's IP addresses, the IP address
+    /// therefore replaces the name here; see <see cref="PeerAliasResolver"/>.
     /// </summary>
     public string Peer { get; private set; } = peer;
 
     /// <summary>
-    /// A suffix for the timeout's error message that says why the peer is unreachable, in the form " (reason)"; empty
-    /// if no reason is known.
+    /// Why the peer is unreachable, in the form " (reason)"; empty if no reason is known. A command appends this text
+    /// to its error message if it times out while waiting for the peer.
     /// </summary>
     public string Diagnosis { get; private set; } = "";
 
     /// <summary>
     /// Starts the node and connects it to the peer. Both must deduplicate messages in the same way, by content or by
-    /// sequence number (<c>--message-id</c>). If they differ and the user did not choose a mode, the node restarts in
-    /// the peer's mode. It also restarts if it has to dial the peer's advertised address instead of a DNS name.
+    /// sequence number (<c>--message-id</c>). If they differ and the user did not choose a mode, this node restarts in
+    /// the peer's mode. This node also restarts if an IP address replaces the DNS name in <see cref="Peer"/>.
     /// </summary>
-    /// <param name="prepare">Called before connecting, and again after each restart.</param>
+    /// <param name="prepare">
+    /// Called with the node's flood before the node connects. A restart of the node creates a new flood, so the
+    /// function is then called again.
+    /// </param>
     /// <param name="cancellation">Cancels the wait for the link.</param>
     /// <exception cref="HostException">A setting is invalid, or the peer refuses the link.</exception>
     public async Task<NodeActorSystem> JoinAsync(Func<Flood, Task> prepare, CancellationToken cancellation)
@@ -143,8 +147,9 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
     }
 
     /// <summary>
-    /// Waits until a failed connection attempt shows that the peer advertises an IP address of the dialled DNS name,
-    /// and returns the address to dial instead. Returns null if this node stops first.
+    /// Watches the failed connection attempts. If one shows that the peer accepts messages only at an IP address, and
+    /// the dialled DNS name resolves to that IP address, returns the address to dial instead. Returns null if this node
+    /// stops first.
     /// </summary>
     private async Task<string?> FindAdvertisedAddressAsync(NodeActorSystem node, CancellationToken cancellation)
     {

@@ -71,8 +71,9 @@ internal sealed class DashboardClient(Uri url)
     }
 
     /// <summary>
-    /// Handles an error response. If a command such as <c>flood cancel-job</c> has changed nothing, the body has an
-    /// outcome and a reason, and the method returns it as the command's result. For any other error, the method throws.
+    /// Returns the body of an HTTP error response if that body is a command's result, and otherwise throws. The node
+    /// also uses an error status when a command such as <c>flood cancel-job</c> has found nothing to change. The fields
+    /// "outcome" and "reason" identify such a result.
     /// </summary>
     private async Task<JsonDocument> ReadFailureAsync(HttpResponseMessage answer)
     {

@@ -39,8 +39,9 @@ internal static class GroupsCommand
     {
         var topic = group.GetProperty("topic").GetString();
         var members = group.GetProperty("members").EnumerateArray().ToList();
-        // If the queried node runs a member, the group's "inFlight" field counts only that member's messages. The list
-        // of members covers the others, but may not include that member yet, so use the larger count.
+        // Show how many messages the whole group is handling. The group's own "inFlight" field is only a lower bound:
+        // if the queried node runs a member of the group, the field counts just that member's messages. So also add up
+        // the counts of all listed members, and use the larger number.
         var inFlight = Math.Max(InFlightOf(group), members.Sum(InFlightOf));
         yield return topic is null
             ? $"{TitleOf(group)}: {Text(group, "state")}"

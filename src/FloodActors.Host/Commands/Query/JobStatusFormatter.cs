@@ -5,7 +5,10 @@ using static FloodActors.Host.Commands.JsonFieldFormatter;
 
 namespace FloodActors.Host.Commands;
 
-/// <summary>Formats the JSON of a job's status as lines, which the caller must sanitize.</summary>
+/// <summary>
+/// Formats the JSON of a job's status as lines of text. The lines contain text from other nodes, so the caller must
+/// pass them through <c>TerminalSanitizer</c> before printing them.
+/// </summary>
 internal static class JobStatusFormatter
 {
     public static IEnumerable<string> LinesOf(JsonElement status)
@@ -45,8 +48,8 @@ internal static class JobStatusFormatter
     ];
 
     /// <summary>
-    /// Returns the lines of a text, with the label before the first. The other lines are indented further than any
-    /// label, so that an error's text cannot imitate a line of this command's output.
+    /// Splits a text into indented lines, and puts the label in front of the first line. The later lines are indented
+    /// past the column of the labels, so that a multi-line error cannot imitate a labelled line of the output.
     /// </summary>
     public static IEnumerable<string> Labelled(string label, string? text) =>
         (text?.Split(["\r\n", "\n"], StringSplitOptions.RemoveEmptyEntries) ?? [])

@@ -8,8 +8,9 @@ namespace FloodActors.Host.Commands;
 
 /// <summary>
 /// Sends queries to a running node. A local node of the current user is reached through its admin socket, and any other
-/// node through its dashboard URL. Given only a HOST:PORT, the client can still read keys and a job's status, by
-/// joining the flood briefly.
+/// node through its dashboard URL. If the user gives only the HOST:PORT at which a node accepts peers, the client
+/// starts a short-lived node that connects there. That node can answer only the queries for keyed values and for a
+/// job's status.
 /// </summary>
 internal sealed class NodeClient
 {

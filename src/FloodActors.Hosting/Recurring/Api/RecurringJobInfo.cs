@@ -9,7 +9,10 @@ namespace FloodActors.Jobs;
 /// <param name="Registered">The schedule in the job's code.</param>
 public sealed record RecurringJobInfo(string Name, RecurringJobSchedule Registered)
 {
-    /// <summary>The schedule that replaces <see cref="Registered"/>; null if there is none.</summary>
+    /// <summary>
+    /// The schedule that has been set at run time with <see cref="IFloodRecurringJobs.OverrideAsync"/>, and that
+    /// applies instead of <see cref="Registered"/>; null if there is none.
+    /// </summary>
     public RecurringJobSchedule? Override { get; init; }
 
     /// <summary>
@@ -24,8 +27,9 @@ public sealed record RecurringJobInfo(string Name, RecurringJobSchedule Register
     public IReadOnlyList<string> UnsupportedMembers { get; init; } = [];
 
     /// <summary>
-    /// The next occurrence, in UTC; null if the schedule is <c>@manual</c> or the job has no running instance. The time
-    /// is in the past while the occurrence waits for the previous run or a pause to end.
+    /// When the next run is due, in UTC; null if the schedule is <c>@manual</c> or no running instance has the job. The
+    /// time is in the past if the run is already due, but must wait because the previous run has not finished or the
+    /// job is paused.
     /// </summary>
     public DateTimeOffset? NextRun { get; init; }
 
@@ -35,7 +39,7 @@ public sealed record RecurringJobInfo(string Name, RecurringJobSchedule Register
     /// <summary>The number of running instances that have registered the job.</summary>
     public int Instances { get; init; }
 
-    /// <summary>The operator's pause; null if there is none.</summary>
+    /// <summary>When an operator paused the job, and until when; null if the job is not paused.</summary>
     public GroupPause? Pause { get; init; }
 
     /// <summary>
@@ -85,7 +89,10 @@ public sealed record RecurringJobRun(MessageId Id, DateTimeOffset DueAt, Recurri
     /// <summary>The name of the node that made the attempt.</summary>
     public string Node { get; init; } = "";
 
-    /// <summary>The job's latest error, until a run succeeds or is cancelled.</summary>
+    /// <summary>
+    /// The error of the job's latest failed attempt, which may be earlier than this attempt. It is reset to null when a
+    /// run succeeds or is cancelled.
+    /// </summary>
     public string? Error { get; init; }
 }
 
@@ -96,7 +103,7 @@ public sealed record RecurringJobRun(MessageId Id, DateTimeOffset DueAt, Recurri
 [JsonConverter(typeof(JsonStringEnumConverter<RecurringRunResult>))]
 public enum RecurringRunResult
 {
-    /// <summary>A later release has recorded a result that this one does not know.</summary>
+    /// <summary>A newer release of FloodActors has recorded a result that this release does not know.</summary>
     [JsonStringEnumMemberName("unknown")]
     Unknown,
 
@@ -112,7 +119,9 @@ public enum RecurringRunResult
     [JsonStringEnumMemberName("retrying")]
     Retrying,
 
-    /// <summary>The handler has postponed the run, without spending an attempt.</summary>
+    /// <summary>
+    /// The handler has asked to be called again later. That does not count towards the limit on attempts.
+    /// </summary>
     [JsonStringEnumMemberName("postponed")]
     Postponed,
 
@@ -126,7 +135,7 @@ public enum RecurringRunResult
     [JsonStringEnumMemberName("cancelled")]
     Cancelled,
 
-    /// <summary>The attempt's instance has stopped or died. The run is repeated.</summary>
+    /// <summary>The instance that made the attempt has stopped or died. The run will be attempted again.</summary>
     [JsonStringEnumMemberName("interrupted")]
     Interrupted,
 }
