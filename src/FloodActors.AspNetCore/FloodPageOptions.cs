@@ -26,8 +26,8 @@ public sealed record FloodPageOptions
     /// <summary>
     /// Whether clients may list and search the stored and the scheduled messages. The default is true. If false,
     /// <c>api/history</c>, <c>api/jobs</c>, <c>api/jobs/status</c>, <c>api/recurring/runs</c>, <c>api/retrying</c> and
-    /// <c>api/scheduled</c> answer with HTTP status 403. The newest messages, the maps and the dead letters stay
-    /// readable.
+    /// <c>api/scheduled</c> answer with HTTP status 403. The setting does not affect the routes that show the newest
+    /// messages, the replicated key-value maps and the dead letters.
     /// </summary>
     public bool AllowMessageSearch { get; set; } = true;
 

@@ -11,8 +11,9 @@ namespace FloodActors.Cluster;
 /// Before dialling a member, the actor sends it <c>Identify</c> to check that it runs the flood. When the neighbours
 /// change, new links are established before old links are closed. When a member is removed, the link is closed by
 /// either end, whichever dialled. A member that has exited gracefully first gets <c>leave-timeout</c> to hand over its
-/// messages and close the link itself. If the link leads to a new process at that member's address, it stays open for
-/// <see cref="RejoinTimeoutMs"/> longer, so that the new process can join the cluster.
+/// messages and close the link itself. If the member has been restarted at the same address and is linked again, the
+/// actor waits a further <see cref="RejoinTimeoutMs"/> before it closes that link, so that the new process has time to
+/// join the cluster.
 /// </para>
 /// </summary>
 internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
@@ -29,10 +30,11 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private const int DisconnectChecks = 5;
 
     /// <summary>
-    /// How long a link stays open beyond a departed member's grace period, if it leads to a new process at that
-    /// member's address. The flood redials the address, so the new process is linked before it has joined the cluster.
-    /// Joining takes time, because Akka refuses the process's first attempt and downs the old member. By default, the
-    /// second attempt follows after 10 s.
+    /// The extra time that a restarted member gets to rejoin the cluster before its link is closed. It is added to the
+    /// time (<c>leave-timeout</c>) for which a leaving member's link stays open. The flood keeps redialling the
+    /// member's address, so it links to the new process before that process is a cluster member. Joining is slow,
+    /// because Akka refuses the first attempt while it removes the old member. By default, the second attempt follows
+    /// after 10 s.
     /// </summary>
     private const long RejoinTimeoutMs = 30_000;
 
@@ -148,15 +150,16 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         var address = changed.Member.Address.ToString();
         if (changed.Member.Status is MemberStatus.Leaving or MemberStatus.Exiting
             && _neighbours.Wanted.Contains(address)) _flood.Tell((node, now) => node.OnClusterNeighbourLeaving(now));
-        // A new process has taken the address. A link to that address therefore leads to the new process, and must not
-        // be closed for the removed member.
+        // A joining member may be a new process at the address of a removed member. Forget that removal, because links
+        // to the addresses in _removedMembers are closed, and a link to this address now leads to the new process.
         if (changed is ClusterEvent.MemberJoined) _removedMembers.Remove(address);
         if (_members.Apply(changed.Member))
         {
             if (changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting })
                 _exitDeadlinesMs[address] = Now + (long)_flood.Settings.LeaveTimeout.TotalMilliseconds;
-            // A member that is downed while it leaves gets no grace period, so its deadline is now. The link is not
-            // closed here, because CheckDepartures must first see whether it leads to a new process at that address.
+            // The member had begun to leave, but was then marked as down. It gets no time to hand over its messages, so
+            // the deadline for closing its link is now. CheckDepartures closes the link, after checking that it does
+            // not lead to a restarted process at the same address.
             else if (_leavingProcesses.ContainsKey(address)) _exitDeadlinesMs.TryAdd(address, Now);
             else OnMemberRemoved(address);
         }
@@ -220,9 +223,10 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     }
 
     /// <summary>
-    /// Treats a departed member as removed once its link has closed or its deadline has passed. The deadline is
-    /// extended by <see cref="RejoinTimeoutMs"/> if the link leads to a new process at the member's address. To
-    /// recognise such a process, the method records which process is linked while a member is leaving.
+    /// For each member that has left the cluster and has a deadline in <see cref="_exitDeadlinesMs"/>, calls
+    /// <see cref="OnMemberRemoved"/> once its link has closed or that deadline has passed. A member that was restarted
+    /// at the same address gets a further <see cref="RejoinTimeoutMs"/>. To detect a restart, the method records the id
+    /// (the incarnation) of the linked process while the member is leaving, and compares it with the current id.
     /// </summary>
     private void CheckDepartures(IReadOnlyList<PeerInfo> peers)
     {

@@ -5,13 +5,17 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Adds the inbox's table to a model. <see cref="FloodInboxHosting"/> adds the inbox to a host.</summary>
+/// <summary>
+/// Adds the table of the inbox, which records the handled messages, to an EF Core model.
+/// <see cref="FloodInboxHosting"/> registers the inbox's services.
+/// </summary>
 public static class FloodInboxExtensions
 {
     /// <summary>
-    /// Superseded by <see cref="IFloodInbox"/>. Runs each handler that <see cref="FloodInboxOptions.AppliesTo"/>
-    /// selects in one transaction of its scope's context, saves the context, and records the message as handled. That
-    /// suits only short handlers that use nothing but this context.
+    /// Superseded by <see cref="IFloodInbox"/>. Registers an inbox that wraps each message handler selected by
+    /// <see cref="FloodInboxOptions.AppliesTo"/> in a transaction on the handler's scoped
+    /// <typeparamref name="TContext"/>. In that transaction, the inbox runs the handler, saves the context, and records
+    /// the message as handled. This suits only short handlers that use nothing but that context.
     /// </summary>
     /// <param name="services">The services. They must include the scoped context, and a flood with a store.</param>
     /// <param name="options">The options; null for the defaults.</param>

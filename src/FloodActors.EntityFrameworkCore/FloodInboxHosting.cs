@@ -5,18 +5,23 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Adds the inbox to a host, so that a handler's database work can take effect once.</summary>
+/// <summary>
+/// Registers the inbox, which keeps a handler's database work from being repeated when a message is delivered again.
+/// </summary>
 public static class FloodInboxHosting
 {
     /// <summary>
-    /// Registers the scoped <see cref="IFloodInbox"/>, with which a handler says which of its work takes effect once.
-    /// One registration serves every context whose <c>OnModelCreating</c> calls
-    /// <see cref="FloodInboxExtensions.AddFloodInbox(ModelBuilder)"/>. Other handlers are unaffected.
+    /// Registers the scoped <see cref="IFloodInbox"/>. A message handler passes its database work to that service, so
+    /// that the work is committed only once for each message. One registration serves every <see cref="DbContext"/>
+    /// whose <c>OnModelCreating</c> calls <see cref="FloodInboxExtensions.AddFloodInbox(ModelBuilder)"/>. Handlers that
+    /// do not call the service are unaffected.
     /// </summary>
     /// <param name="services">The services. They must include a flood.</param>
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="flood">The name of the flood.</param>
-    /// <exception cref="InvalidOperationException">Two calls for one flood have passed options.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// This call passes options, and an earlier call for the same flood has also passed options.
+    /// </exception>
     public static IServiceCollection AddFloodInbox(
         this IServiceCollection services, FloodInboxOptions? options = null, string flood = Flood.DefaultName)
     {
@@ -50,13 +55,14 @@ public static class FloodInboxHosting
         Func<IServiceProvider, TInbox> create)
         where TInbox : class, IHandlerInbox
     {
-        // Subscribe to EF Core's diagnostic events before any context exists. EF Core caches for a second that an event
-        // has no observer, so the inbox's checks of a handler's commands would miss that second's events.
+        // The inbox checks a handler's database commands through EF Core's diagnostic events. Subscribe before any
+        // DbContext exists: once EF Core has found that an event has no observer, it skips that event for a second, and
+        // the commands in that second would go unchecked.
         InboxEventObserver.EnsureSubscribed();
         services.TryAddKeyedSingleton<InboxMetrics>(flood);
         services.AddKeyedSingleton(flood, (root, _) => create(root)).AddSingleton<IHandlerInbox>(Resolve);
-        // The host resolves each registration's type without a service key. TInbox is a keyed service, so this
-        // registration names the interface instead.
+        // Register the inbox like a handler, so that the host starts and stops it. At the start, the host resolves the
+        // registration's type without a service key. TInbox is registered only with a key, so name IHandlerInbox here.
         return services.AddRegistration(new(
             typeof(IHandlerInbox), Topic: "", flood, durableName,
             (root, _, _) => Task.FromResult(Resolve(root).Start()))

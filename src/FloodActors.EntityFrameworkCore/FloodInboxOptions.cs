@@ -6,8 +6,9 @@ namespace FloodActors.EntityFrameworkCore;
 public sealed record FloodInboxOptions
 {
     /// <summary>
-    /// The names of the groups, recurring jobs and durable subscriptions whose handler classes the superseded
-    /// <c>AddFloodInbox&lt;TContext&gt;</c> wraps. If there are none, which is the default, it wraps all of them.
+    /// Used only by the superseded <c>AddFloodInbox&lt;TContext&gt;</c>, which runs whole handlers in a transaction.
+    /// Lists the names of the consumer groups, recurring jobs and durable subscriptions whose handler classes run that
+    /// way. If the list is empty, which is the default, all of their handler classes do.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyCollection<string> AppliesTo

@@ -4,7 +4,8 @@ using System.Text;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// A row of the inbox table, which records that a consumer has handled a message, or one step of it. Use this entity
+/// A row of the inbox table. It records that a consumer (a consumer group, recurring job or durable subscription) has
+/// handled a message, or one step of it. A step is one named call of <c>IFloodInbox.RunOnceAsync</c>. Use this entity
 /// type to rename the table, and to find or delete receipts. Only the inbox creates rows.
 /// </summary>
 /// <remarks>The type is public and unsealed, because compiled models and lazy loading require that.</remarks>
@@ -12,7 +13,9 @@ public class FloodInboxReceipt
 {
     internal const int MaxConsumerLength = 256;
 
-    /// <summary>The key: a hash of the consumer's name, the message's identity and the step's name.</summary>
+    /// <summary>
+    /// The primary key: a hash of the consumer's name, the message's id, topic and key, and the step's name, if any.
+    /// </summary>
     public Guid Id { get; set; }
 
     /// <summary>The consumer's name, for queries.</summary>
@@ -25,20 +28,21 @@ public class FloodInboxReceipt
     public long ExpiresAtUnixMs { get; set; }
 
     /// <summary>
-    /// A random number by which an attempt tells its own receipt from that of another attempt. On MySQL and MariaDB, it
-    /// is negative until the work has returned.
+    /// A random number that identifies the attempt at handling the message that inserted this row. On MySQL and
+    /// MariaDB, the row is inserted with a negative value, which is replaced when the handler's work has finished.
     /// </summary>
     public int Nonce { get; set; }
 
     /// <summary>
-    /// True if the receipt was not marked as finished. A committed receipt is unfinished only on MySQL and MariaDB,
-    /// when the handler's own SQL has committed the transaction before the handler's work had ended.
+    /// True if the row still has the negative <see cref="Nonce"/> with which it is inserted on MySQL and MariaDB. For a
+    /// committed row, this means that the handler's own SQL committed the transaction before the work had finished.
     /// </summary>
     internal bool IsUnfinished => Nonce < 0;
 
     /// <summary>
-    /// Computes a receipt's <see cref="Id"/> by hashing a text made of the arguments. With a step, the text starts with
-    /// <c>s</c>; without one, it starts with the hexadecimal message id. The two kinds of text are thus never equal.
+    /// Computes a receipt's <see cref="Id"/> by hashing a text made of the arguments. With a step name, the text starts
+    /// with <c>s</c>; without one, it starts with a hexadecimal digit of the message id. A step's receipt therefore
+    /// never gets the same id as a receipt without a step name.
     /// </summary>
     internal static Guid KeyOf(string consumer, MessageId id, string? topic, string? key, string? step = null)
     {

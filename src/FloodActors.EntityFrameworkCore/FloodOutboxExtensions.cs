@@ -13,9 +13,10 @@ namespace FloodActors.EntityFrameworkCore;
 public static class FloodOutboxExtensions
 {
     /// <summary>
-    /// Registers the scoped <see cref="IFloodOutbox"/> and <see cref="IFloodJobOutbox"/>, and a relay, which publishes
-    /// the committed rows and runs on one instance at a time. The context's <c>OnModelCreating</c> must call
-    /// <see cref="AddFloodOutbox(ModelBuilder)"/>.
+    /// Registers the scoped <see cref="IFloodOutbox"/> and <see cref="IFloodJobOutbox"/>, which add messages to the
+    /// context as rows of the outbox table. It also registers the relay, a background service that publishes the
+    /// committed rows and runs on one instance of the application at a time. The context's <c>OnModelCreating</c> must
+    /// call <see cref="AddFloodOutbox(ModelBuilder)"/>.
     /// </summary>
     /// <param name="services">The services. They must include the context, and a flood with a store.</param>
     /// <param name="flood">The name of the flood.</param>

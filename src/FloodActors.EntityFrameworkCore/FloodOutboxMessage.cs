@@ -13,13 +13,14 @@ public class FloodOutboxMessage
     internal const long NoRelay = 0;
 
     /// <summary>
-    /// The value of <see cref="KeptBy"/> in a row that is published, and stays until its message has been handled.
+    /// The value of <see cref="KeptBy"/> in a row whose message has been published. With
+    /// <see cref="FloodOutboxOptions.KeepUntilFinished"/>, the row stays until every consumer group has handled it.
     /// </summary>
     internal const long UntilFinished = -1;
 
     /// <summary>
-    /// The value of <see cref="KeptBy"/> in the <see cref="MarkerRow"/>, a permanent row that shows since when the
-    /// outbox has deleted only rows whose work was finished.
+    /// The value of <see cref="KeptBy"/> in the <see cref="MarkerRow"/>, a row that the outbox inserts for itself.
+    /// While that row exists, any deleted row with a higher id is known to have been handled by every consumer group.
     /// </summary>
     internal const long Marker = -2;
 
@@ -42,11 +43,12 @@ public class FloodOutboxMessage
     public byte[] Body { get; set; } = [];
 
     /// <summary>
-    /// 0 for a new row. Otherwise, the random id of the relay run that has kept the row, because the message was
-    /// rejected, is not yet replicated, or belongs to another flood. Set it to 0 to retry a rejected row. With
-    /// <see cref="FloodOutboxOptions.KeepUntilFinished"/>, -1 means that the message is published or scheduled, but not
-    /// yet finished by every consumer group. One marker row then has -2, and records since when rows are kept that
-    /// long.
+    /// Says why the row is still in the table. It is 0 for a new row. A positive value means that the relay (the
+    /// service that publishes the rows) has tried the row and left it, because the message was rejected, is not yet
+    /// replicated, or belongs to another flood. That value is a random id of the relay's run. Set it to 0 to retry a
+    /// rejected row. With <see cref="FloodOutboxOptions.KeepUntilFinished"/>, -1 means that the message is published or
+    /// scheduled, but not yet finished by every consumer group. With that option, one internal row has -2. While it
+    /// exists, the outbox knows that any deleted row with a higher id was finished.
     /// </summary>
     public long KeptBy { get; set; }
 

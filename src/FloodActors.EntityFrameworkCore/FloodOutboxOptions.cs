@@ -4,9 +4,10 @@ namespace FloodActors.EntityFrameworkCore;
 public sealed record FloodOutboxOptions
 {
     /// <summary>
-    /// Keeps each row until every consumer group of its topic has finished its message, so that the work survives the
-    /// loss of all nodes' stores. The store's path may then be omitted. If several unconnected floods use the database,
-    /// a lease in that database lets only one of them handle the outbox's messages. The model needs
+    /// Whether a published message's row stays in the outbox table until every consumer group of its topic has finished
+    /// handling the message. The message then survives even if every node loses its local message store, so the store
+    /// needs no configured path. If several floods (sets of linked nodes) use the same database, only the one that
+    /// holds a lease (an expiring lock in that database) handles the outbox's messages. The EF Core model must call
     /// <see cref="FloodOutboxExtensions.AddFloodOutboxState"/>. The default is false.
     /// </summary>
     public bool KeepUntilFinished { get; init; }

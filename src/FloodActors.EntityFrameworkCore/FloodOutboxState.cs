@@ -1,15 +1,18 @@
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// A row of the state table of an outbox with <see cref="FloodOutboxOptions.KeepUntilFinished"/>. The table holds the
-/// names of consumer groups, the progress of recurring jobs, and the lease that lets only one flood (a set of linked
-/// instances) handle the outbox's work. Use this entity type to rename the table.
+/// A row of the table in which an outbox with <see cref="FloodOutboxOptions.KeepUntilFinished"/> stores its own state.
+/// That state is the names of the consumer groups, the progress of recurring jobs, and a lease. The lease is an
+/// expiring lock that lets only one flood (a set of linked application instances) handle the outbox's messages. Use
+/// this entity type to rename the table.
 /// </summary>
 public class FloodOutboxState
 {
     internal const int MaxNameLength = 128;
 
-    /// <summary>The key, which says what the row holds.</summary>
+    /// <summary>
+    /// The primary key, which names the piece of state in the row, such as <c>lease</c> or <c>groups</c>.
+    /// </summary>
     public string Name { get; set; } = "";
 
     /// <summary>

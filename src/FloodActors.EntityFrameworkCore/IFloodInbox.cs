@@ -23,10 +23,10 @@ public interface IFloodInbox
     /// </summary>
     /// <remarks>
     /// The work must save its changes. If it throws, or if the handler is cancelled before the commit, the transaction
-    /// is rolled back, and entities that may hold its changes are detached. A handler may catch the work's exception.
-    /// However, the message is retried if the inbox has refused a call as invalid or has postponed it, even if the
-    /// handler catches that exception. The message is also retried if the handler returns after its token was
-    /// cancelled, unless the job itself was cancelled.
+    /// is rolled back, and entities that may hold its changes are detached. A handler may catch an exception from its
+    /// own work and carry on. But if this method throws because the call is invalid or postponed, the message is
+    /// retried even if the handler catches that exception. The message is also retried if the handler returns after its
+    /// cancellation token has fired, unless the reason is a request to cancel that job.
     /// </remarks>
     /// <param name="context">Any context whose model has the inbox's table. It must have no transaction.</param>
     /// <param name="work">The work, which must write only through the context.</param>
@@ -37,14 +37,14 @@ public interface IFloodInbox
     /// handler has already run this step in the same table.
     /// </exception>
     /// <exception cref="RetryAfterException">
-    /// Another transaction holds the receipt, so the message is postponed.
+    /// Another open transaction has inserted the same receipt, so the message is tried again later.
     /// </exception>
     Task<bool> RunOnceAsync(
         DbContext context, Func<Task> work, IsolationLevel isolationLevel = IsolationLevel.ReadCommitted);
 
     /// <summary>
-    /// Runs one step of a message's work once. Each step has its own transaction and receipt, so a retry skips the
-    /// steps that are committed.
+    /// Like the overload without a step name, but for a handler that splits its work for one message into several named
+    /// steps. Each step has its own transaction and receipt, so a retry of the message skips the committed steps.
     /// </summary>
     /// <param name="context">Any context whose model has the inbox's table. It must have no transaction.</param>
     /// <param name="step">

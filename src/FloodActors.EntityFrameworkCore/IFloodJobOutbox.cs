@@ -4,9 +4,9 @@ using Microsoft.EntityFrameworkCore;
 namespace FloodActors.Jobs;
 
 /// <summary>
-/// Enqueues the jobs that <c>AddFloodJob</c> has registered, through the outbox of the current scope's
-/// <see cref="DbContext"/>. An application with several outboxes injects <see cref="IFloodJobOutbox{TContext}"/>
-/// instead. Like the context, the service is not thread-safe.
+/// Enqueues jobs as part of a database transaction, by adding them to the outbox table of the current scope's
+/// <see cref="DbContext"/>. The job's class must be registered with <c>AddFloodJob</c>. An application with several
+/// outboxes injects <see cref="IFloodJobOutbox{TContext}"/> instead. Like the context, the service is not thread-safe.
 /// </summary>
 public interface IFloodJobOutbox
 {
@@ -14,9 +14,13 @@ public interface IFloodJobOutbox
     /// Runs the publish filters, encodes the job, and adds a row to the context. The next <c>SaveChanges</c> inserts
     /// the row, and the job is enqueued after the commit. Every call creates a new job.
     /// </summary>
-    /// <param name="job">The job. Later changes, such as a key that the database generates, are not sent.</param>
+    /// <param name="job">
+    /// The job, which is encoded by this call. Later changes to it, such as a database-generated key, are not sent.
+    /// </param>
     /// <param name="cancellation">Cancels the call before the row is added.</param>
-    /// <typeparam name="TJob">The declared type, which selects the topic if the job's own class has none.</typeparam>
+    /// <typeparam name="TJob">
+    /// The job's declared type. It selects the job's topic if no topic is registered for the job's runtime class.
+    /// </typeparam>
     /// <returns>The id that the job will have.</returns>
     /// <exception cref="InvalidOperationException">The class is not registered in the outbox's flood.</exception>
     /// <exception cref="FloodRejectedException">
@@ -24,7 +28,10 @@ public interface IFloodJobOutbox
     /// </exception>
     Task<MessageId> EnqueueAsync<TJob>(TJob job, CancellationToken cancellation = default);
 
-    /// <summary>Like <see cref="EnqueueAsync"/>, but the commit schedules the job for its due time.</summary>
+    /// <summary>
+    /// Like <see cref="EnqueueAsync"/>, but the job does not run before <paramref name="dueAt"/>. It is scheduled only
+    /// once the context's transaction has committed.
+    /// </summary>
     /// <inheritdoc cref="EnqueueAsync"/>
     /// <param name="job">The job, which is encoded now.</param>
     /// <param name="dueAt">The earliest time to run the job. A past time means at once.</param>

@@ -41,7 +41,10 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
     public static bool HasTransaction(DbContext context) =>
         context.Database.CurrentTransaction is not null || System.Transactions.Transaction.Current is not null;
 
-    /// <summary>Runs a query on the committed rows, without tracking and without the application's filters.</summary>
+    /// <summary>
+    /// Runs a query that sees only committed rows, without change tracking and without the application's global query
+    /// filters. Inside a transaction, that transaction's isolation level applies instead.
+    /// </summary>
     public async Task<T> ReadAsync<TRow, T>(
         IQueryable<TRow> rows, Func<IQueryable<TRow>, Task<T>> query, CancellationToken cancellation)
         where TRow : class
@@ -97,8 +100,8 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
     }
 
     /// <summary>
-    /// Inserts a row with plain SQL. It avoids <c>SaveChanges</c>, because the application's override of that method
-    /// may need a current user, and the outbox's background work has none.
+    /// Inserts one of the outbox's own rows with plain SQL. It avoids <c>SaveChanges</c>, because an application may
+    /// override that method to require a signed-in user, and the outbox inserts these rows in the background.
     /// </summary>
     public async Task InsertAsync((string Property, object Value)[] values, CancellationToken cancellation)
     {

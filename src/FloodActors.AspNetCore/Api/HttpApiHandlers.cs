@@ -136,8 +136,8 @@ internal sealed class HttpApiHandlers(
     });
 
     /// <summary>
-    /// Serves a job's status. Unlike the lists, the request does not queue behind other requests, because many clients
-    /// may poll it.
+    /// Serves a job's status. Many clients may poll a status, so this method does not take <see cref="_listLock"/>,
+    /// which makes the requests for lists run one at a time.
     /// </summary>
     public Task JobStatus(HttpContext context) => ApiRequests.ReportErrors(context, async () =>
     {
@@ -226,7 +226,10 @@ internal sealed class HttpApiHandlers(
         await body.FlushAsync(cancellation);
     }
 
-    /// <summary>Returns true if clients may read stored messages. Otherwise it writes the error response.</summary>
+    /// <summary>
+    /// Returns true if <c>FloodPageOptions.AllowMessageSearch</c> lets clients list and search messages. Otherwise, it
+    /// answers the request with status 403 and returns false.
+    /// </summary>
     private async Task<bool> AdmitSearch(HttpContext context)
     {
         if (settings.SearchRefusal is not { } refusal) return true;

@@ -7,16 +7,24 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.AspNetCore;
 
 /// <summary>
-/// Keeps a dashboard's route from matching a request that a specific route of the application (see
-/// <see cref="IsSpecific"/>) also matches. Giving the dashboard's route a higher <c>Order</c> would not do, because
-/// that route would then also lose to a catch-all route, such as a reverse proxy's.
+/// A constraint on a dashboard route, which rejects a request if one of the application's own routes also matches it.
+/// Only the application's specific routes count (see <see cref="IsSpecific"/>), and not a general one such as a reverse
+/// proxy's <c>/{**rest}</c>. Lowering the dashboard route's priority with <c>Order</c> cannot make that distinction,
+/// because the general route would then win too.
 /// </summary>
-/// <param name="prefix">The segments before the route's own name, such as <c>/flood/api</c>.</param>
+/// <param name="prefix">
+/// The dashboard route's leading segments: the path at which the dashboard is mapped, and the first segment of the
+/// route's path within the dashboard. For <c>/flood/api/jobs/status</c>, that is <c>/flood/api</c>.
+/// </param>
 internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] prefix) : IRouteConstraint
 {
-    /// <summary>ASP.NET Core requires a key for each constraint. This key names no parameter of the route.</summary>
+    /// <summary>
+    /// The key under which this constraint is stored in a route pattern. ASP.NET Core normally stores a constraint
+    /// under the name of the route parameter that it checks, but this constraint checks the whole request.
+    /// </summary>
     private const string Key = nameof(NoApplicationRouteConstraint);
 
+    /// <summary>Returns a copy of a dashboard route's pattern with this constraint added.</summary>
     /// <param name="pattern">The route's pattern, with the prefixes and constraints of all enclosing groups.</param>
     /// <param name="path">The route's literal path within the dashboard.</param>
     public static RoutePattern AddTo(RoutePattern pattern, string path)
@@ -25,7 +33,8 @@ internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] pre
         {
             [Key] = new NoApplicationRouteConstraint([.. pattern.PathSegments.SkipLast(path.Count('/') - 1)]),
         };
-        // The parameters' constraints are not copied separately, because the segments already contain them.
+        // Copy the existing constraints that belong to no route parameter. A parameter's constraints are part of its
+        // path segment, so the new pattern gets them with the segments below.
         foreach (var (key, references) in pattern.ParameterPolicies.Where(one => pattern.GetParameter(one.Key) is null))
             policies[key] = references.Select(reference => reference.ParameterPolicy).ToArray();
         return RoutePatternFactory.Pattern(pattern.RawText, new(pattern.Defaults), policies, pattern.PathSegments);
@@ -79,16 +88,17 @@ internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] pre
         && (HasOwnName(other.RoutePattern) || IsBelowPrefix(other));
 
     /// <summary>
-    /// Whether the pattern's first segment after the dashboard's prefix is a fixed name, such as <c>jobs</c>. That is a
-    /// literal, or a parameter that accepts only one value.
+    /// Whether an application's route has a fixed name directly after the prefix, as <c>/flood/api/jobs/{id}</c> has
+    /// <c>jobs</c> after <c>/flood/api</c>. A fixed name is a literal, or a parameter that accepts only one value.
     /// </summary>
     private bool HasOwnName(RoutePattern other) =>
         other.PathSegments.ElementAtOrDefault(prefix.Length) is { } segment && (IsLiteral(segment)
             || (segment.Parts is [RoutePatternParameterPart part] && RequiredValueOf(other, part.Name) is not null));
 
     /// <summary>
-    /// Whether a route has a literal segment wherever the dashboard's prefix has one, and is neither a catch-all nor a
-    /// fallback route. Any route with a positive <c>Order</c> counts as a fallback.
+    /// Whether an application's route is meant for the paths under the prefix, as <c>/flood/api/{name}</c> is and
+    /// <c>/{a}/{b}/{c}</c> is not. The route must have a literal segment wherever the prefix has one, and must be
+    /// neither a catch-all nor a fallback route. Any route with a positive <c>Order</c> counts as a fallback.
     /// </summary>
     private bool IsBelowPrefix(RouteEndpoint other) => other is { Order: <= 0, RoutePattern: var pattern }
         && !pattern.Parameters.Any(parameter => parameter.IsCatchAll)

@@ -5,9 +5,11 @@ namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The dialect of MySQL and MariaDB, with MySqlConnector.</summary>
 /// <remarks>
-/// These servers commit implicitly before many statements, such as <c>TRUNCATE</c>, so a handler's SQL can commit its
-/// <see cref="FloodInboxReceipt"/> before the work is done. To make that detectable, a receipt is inserted as
-/// unfinished, with a negative nonce, and is marked as finished just before the inbox's own commit.
+/// The inbox runs a message handler's work in one transaction with the insert of a <see cref="FloodInboxReceipt"/>, the
+/// row that records the work as done. These servers commit implicitly before many statements, such as <c>TRUNCATE</c>,
+/// so the handler's SQL can commit the receipt too early. To make that detectable, the receipt is inserted with a
+/// negative <see cref="FloodInboxReceipt.Nonce"/>, which means unfinished. The real nonce is written just before the
+/// inbox commits.
 /// </remarks>
 internal class MySqlDialect : SqlDialect
 {
@@ -20,8 +22,8 @@ internal class MySqlDialect : SqlDialect
     private volatile string _levelQuery = LevelQuery; // the query that the last server has accepted
 
     /// <summary>
-    /// With <c>ConnectionReset=false</c>, both MySqlConnector and Oracle's driver keep a pooled connection's isolation
-    /// level. That setting is the default of Oracle's driver.
+    /// True, because a pooled connection keeps the isolation level of its previous user if the connection string has
+    /// <c>ConnectionReset=false</c>. That applies to both MySqlConnector and Oracle's driver, where it is the default.
     /// </summary>
     public override bool KeepsIsolationLevel => true;
 
@@ -29,10 +31,11 @@ internal class MySqlDialect : SqlDialect
         "DELETE {1} FROM {0} AS {1} FORCE INDEX (PRIMARY)", "UPDATE {0} AS {1} FORCE INDEX (PRIMARY) {2}");
 
     /// <summary>
-    /// Sets the isolation level only if the connection has <c>READ UNCOMMITTED</c>, because <c>SET TRANSACTION</c> has
-    /// two risks. If the query cache answers the next query, the new level stays pending and applies to the
-    /// application's next statement. With <c>completion_type = CHAIN</c>, a rollback begins a new transaction, in which
-    /// <c>SET TRANSACTION</c> fails.
+    /// Switches to <c>READ COMMITTED</c>, but only if the connection's level is <c>READ UNCOMMITTED</c>, because the
+    /// <c>SET TRANSACTION</c> statement for that switch has two risks. First, it applies to the next transaction. If
+    /// the server answers this library's query from its query cache, no transaction starts, so the level applies to the
+    /// application's next statement instead. Second, the statement fails inside a transaction, and a server with
+    /// <c>completion_type = CHAIN</c> begins a new transaction after every rollback.
     /// </summary>
     public override async Task PreventDirtyReadAsync(DbCommand command, CancellationToken cancellation)
     {
@@ -41,9 +44,10 @@ internal class MySqlDialect : SqlDialect
     }
 
     /// <summary>
-    /// Uses <c>INSERT IGNORE</c>, whose row count reveals a duplicate. The row count of the alternative,
-    /// <c>ON DUPLICATE KEY UPDATE</c>, depends on the connection's <c>UseAffectedRows</c>. The savepoint lets
-    /// <see cref="PrepareCommitAsync"/> check that the transaction is still open.
+    /// Uses <c>INSERT IGNORE</c>, which reports zero affected rows if the receipt already exists. The alternative,
+    /// <c>ON DUPLICATE KEY UPDATE</c>, reports a count that depends on the connection's <c>UseAffectedRows</c> setting.
+    /// The command also sets a savepoint, by which <see cref="PrepareCommitAsync"/> checks that the transaction is
+    /// still open.
     /// </summary>
     public override void SetReceiptInsert(DbCommand command, string intoValues) =>
         command.CommandText = $"INSERT IGNORE {intoValues}; SAVEPOINT {Savepoint}";
@@ -51,9 +55,10 @@ internal class MySqlDialect : SqlDialect
     public override int InsertedNonceOf(FloodInboxReceipt receipt) => ~receipt.Nonce;
 
     /// <summary>
-    /// Releases the savepoint that was set with the receipt's insert, and marks the receipt as finished. If the
-    /// transaction has already ended, the savepoint is gone, so the server reports an error and skips the update.
-    /// Without this check, the commit would report success.
+    /// Checks that the transaction is still open, and marks the receipt as finished by writing its real nonce. The
+    /// check releases the savepoint from <see cref="SetReceiptInsert"/>, which fails if the transaction has ended; the
+    /// server then skips the update too. The commit itself would not reveal an ended transaction, because it reports
+    /// success.
     /// </summary>
     public override async Task PrepareCommitAsync(
         TableSql table, FloodInboxReceipt receipt, CancellationToken cancellation)
@@ -73,7 +78,8 @@ internal class MySqlDialect : SqlDialect
         context.Database.ExecuteSqlRawAsync("UNLOCK TABLES", cancellation);
 
     /// <summary>
-    /// Treats every error as a possible rollback by the server, except a violated constraint (SQLSTATE class 23).
+    /// Returns true, meaning that the server may have rolled the whole transaction back, for every error except a
+    /// violated constraint (SQLSTATE class 23), which undoes only the failed statement.
     /// </summary>
     public override bool MayHaveRolledBack(DbException error) => error.SqlState is not ['2', '3', ..];
 
@@ -87,9 +93,10 @@ internal class MySqlDialect : SqlDialect
     protected static int? NumberOf(DbException error) => error.Data["Server Error Code"] as int?;
 
     /// <summary>
-    /// Reads the connection's isolation level. The variable's name depends on the server's version, so the method tries
-    /// the other name if the first is unknown. <c>SHOW VARIABLES</c> would find either name, but takes about a
-    /// millisecond.
+    /// Reads the connection's isolation level from a server variable, which is named <c>transaction_isolation</c> or
+    /// <c>tx_isolation</c>, depending on the server's version. If the server does not know one name, the method tries
+    /// the other. <c>SHOW VARIABLES</c> could look up both names at once, but would add about a millisecond to each
+    /// call.
     /// </summary>
     private async Task<object?> ReadLevelAsync(DbCommand command, CancellationToken cancellation)
     {

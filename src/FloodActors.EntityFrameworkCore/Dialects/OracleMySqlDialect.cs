@@ -7,13 +7,13 @@ internal sealed class OracleMySqlDialect : MySqlDialect
 {
     private const int Deadlock = 1213;
 
-    /// <summary>The errors for a null value, a duplicate key and a foreign key.</summary>
+    /// <summary>MySQL's error numbers for a violated <c>NOT NULL</c>, unique or foreign key constraint.</summary>
     private static readonly int?[] ConstraintViolations = [1022, 1048, 1062, 1169, 1216, 1217, 1451, 1452, 1586];
 
     /// <summary>
-    /// Turns off the insert's command timeout, because the driver never returns after such a timeout. The driver also
-    /// ignores a cancellation while the insert waits for a lock, so the server's <c>innodb_lock_wait_timeout</c> is
-    /// what limits that wait.
+    /// Also turns off the insert's command timeout, because a call of Oracle's driver hangs forever once that timeout
+    /// has expired. The insert can wait for a lock that another transaction holds on the same receipt row. The driver
+    /// ignores cancellation during that wait, so only the server's <c>innodb_lock_wait_timeout</c> limits it.
     /// </summary>
     public override void SetReceiptInsert(DbCommand command, string intoValues)
     {

@@ -9,9 +9,9 @@ internal sealed class PostgresDialect : SqlDialect
         command.CommandText = $"INSERT {intoValues} ON CONFLICT DO NOTHING";
 
     /// <summary>
-    /// Sets a savepoint, so that an aborted transaction causes an error. PostgreSQL refuses a savepoint in such a
-    /// transaction, whereas its commit would report success. The check costs no round trip, because Npgsql sends the
-    /// savepoint together with the commit.
+    /// Detects a transaction that an earlier error has aborted, by setting a savepoint. PostgreSQL refuses a savepoint
+    /// in an aborted transaction, whereas a <c>COMMIT</c> would roll back and still report success. The check costs no
+    /// round trip, because Npgsql sends the savepoint together with the commit.
     /// </summary>
     public override Task PrepareCommitAsync(
         TableSql table, FloodInboxReceipt receipt, CancellationToken cancellation) =>

@@ -4,8 +4,8 @@ using Microsoft.EntityFrameworkCore;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Describes how a database and its drivers differ from standard SQL. Each supported provider has a subclass, and this
-/// class serves any other provider. No other class tests for a provider.
+/// Describes how a database and its drivers differ from standard SQL. Each supported EF Core provider has a subclass,
+/// and this base class is used for any other provider. Code that depends on the provider belongs in these classes only.
 /// </summary>
 internal class SqlDialect
 {
@@ -20,10 +20,15 @@ internal class SqlDialect
     /// <summary>True if the database runs one writing transaction at a time.</summary>
     public virtual bool HasOneWriter => false;
 
-    /// <summary>True if the driver throws when it rolls back a transaction that a statement has ended.</summary>
+    /// <summary>
+    /// True if the driver's rollback throws when SQL text, such as <c>COMMIT</c> or <c>ROLLBACK</c>, has already ended
+    /// the transaction.
+    /// </summary>
     public virtual bool RefusesSecondRollback => false;
 
-    /// <summary>True if a pooled connection can have the isolation level that its last user has set.</summary>
+    /// <summary>
+    /// True if a connection from the pool may still have the isolation level that its previous user set.
+    /// </summary>
     public virtual bool KeepsIsolationLevel => false;
 
     /// <summary>
@@ -40,7 +45,10 @@ internal class SqlDialect
             .Dialect ?? Standard;
     }
 
-    /// <summary>Makes the next query read only committed rows. See <see cref="KeepsIsolationLevel"/>.</summary>
+    /// <summary>
+    /// Makes the connection's next query read only committed rows. That is needed if <see cref="KeepsIsolationLevel"/>
+    /// is true, because the connection's previous user may have left it at <c>READ UNCOMMITTED</c>.
+    /// </summary>
     /// <param name="command">A command on the open connection, outside any transaction.</param>
     /// <param name="cancellation">Cancels the command.</param>
     public virtual Task PreventDirtyReadAsync(DbCommand command, CancellationToken cancellation)
@@ -53,24 +61,29 @@ internal class SqlDialect
     /// Sets a command's SQL so that it inserts a <see cref="FloodInboxReceipt"/>. If the receipt's key exists, the
     /// command either inserts no row or fails, depending on the dialect.
     /// </summary>
-    /// <param name="command">The command, which has its parameters.</param>
-    /// <param name="intoValues">The statement from its <c>INTO</c> on.</param>
+    /// <param name="command">The command, to which the caller has already added the parameters.</param>
+    /// <param name="intoValues">The part of the statement after <c>INSERT</c>: <c>INTO ... VALUES (...)</c>.</param>
     public virtual void SetReceiptInsert(DbCommand command, string intoValues) =>
         command.CommandText = $"INSERT {intoValues}";
 
     /// <summary>
-    /// Returns the value to insert as a new receipt's <see cref="FloodInboxReceipt.Nonce"/>. MySQL uses the nonce's
-    /// bitwise complement, which is negative and so marks the handler's work as unfinished.
+    /// Returns the value to insert as a new receipt's <see cref="FloodInboxReceipt.Nonce"/>. <see cref="MySqlDialect"/>
+    /// returns a negative value, the nonce's bitwise complement, and writes the real nonce just before the commit. A
+    /// committed negative nonce thus reveals that the receipt was committed before the handler's work had finished.
     /// </summary>
     public virtual int InsertedNonceOf(FloodInboxReceipt receipt) => receipt.Nonce;
 
     /// <summary>
-    /// Makes the commit fail if the server has aborted the transaction. Most drivers refuse such a commit themselves.
+    /// Runs just before the inbox commits, and throws if the server has already aborted the transaction. The default
+    /// does nothing, because most drivers throw from the commit in that case.
     /// </summary>
     public virtual Task PrepareCommitAsync(TableSql table, FloodInboxReceipt receipt, CancellationToken cancellation) =>
         Task.CompletedTask;
 
-    /// <summary>Releases the locks that outlast a rollback.</summary>
+    /// <summary>
+    /// Releases any locks that the connection still holds after a rollback, such as those of MySQL's <c>LOCK
+    /// TABLES</c>.
+    /// </summary>
     public virtual Task ReleaseLocksAsync(DbContext context, CancellationToken cancellation) => Task.CompletedTask;
 
     /// <summary>True for a deadlock or a serialization failure, which have the SQLSTATE class 40.</summary>
@@ -83,7 +96,8 @@ internal class SqlDialect
     public virtual bool MayHaveRolledBack(DbException error) => false;
 
     /// <summary>
-    /// Returns advice for the user if a server setting has made the insert of a receipt fail, or null for other errors.
+    /// If the error shows that a server setting prevents the insert of a <see cref="FloodInboxReceipt"/>, returns a
+    /// message that tells the user what to change. Returns null for any other error.
     /// </summary>
     public virtual string? FindRemedy(DbException error) => null;
 }
@@ -92,6 +106,8 @@ internal class SqlDialect
 /// The format strings of statements that force the use of the primary key's index. In both, {0} is the table and {1} is
 /// its alias.
 /// </summary>
-/// <param name="Delete">A <c>DELETE</c> up to its <c>WHERE</c>.</param>
-/// <param name="Update">An <c>UPDATE</c> up to its <c>WHERE</c>, with the <c>SET</c> clause {2}.</param>
+/// <param name="Delete">The part of a <c>DELETE</c> statement before the <c>WHERE</c> clause.</param>
+/// <param name="Update">
+/// The part of an <c>UPDATE</c> statement before the <c>WHERE</c> clause. {2} is the <c>SET</c> clause.
+/// </param>
 internal sealed record KeyHintSyntax(string Delete, string Update);

@@ -13,7 +13,10 @@ internal sealed class SqlServerDialect : SqlDialect
     public override KeyHintSyntax KeyHint { get; } = new(
         "DELETE FROM {1} FROM {0} AS {1} WITH (FORCESEEK)", "UPDATE {1} {2} FROM {0} AS {1} WITH (FORCESEEK)");
 
-    /// <summary>A <c>SqlException</c> has no SQLSTATE, but has the server's error number in its data.</summary>
+    /// <summary>
+    /// Recognises a deadlock or a snapshot conflict by the server's error number, because a <c>SqlException</c> has no
+    /// SQLSTATE. The driver stores that number in the exception's data, under <c>HelpLink.EvtID</c>.
+    /// </summary>
     public override bool IsContention(DbException error) =>
         error.Data["HelpLink.EvtID"] is DeadlockVictim or SnapshotConflict;
 }

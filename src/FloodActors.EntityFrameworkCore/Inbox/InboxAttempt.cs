@@ -58,8 +58,8 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
                 await new UnawaitedOperationGuard(_context).RunAsync(work.RunAsync).ConfigureAwait(false);
                 await work.FinishAsync().ConfigureAwait(false);
             }).ConfigureAwait(false);
-            // Do not commit after a cancellation. The work may have returned halfway, or the message may already be a
-            // dead letter.
+            // Do not commit if the handler was cancelled. The work may have reacted by returning before it was
+            // complete, or the message may already have been given up and moved to the dead letters.
             cancellation.ThrowIfCancellationRequested();
             await PrepareCommitAsync(cancellation).ConfigureAwait(false);
         }
@@ -99,10 +99,10 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // The caller throws the attempt's own exception, so that an outage of the database leads to a retry.
-            // A receipt needs deleting only if the handler's raw SQL has committed it early, because EF Core's own
-            // statements never commit. Without raw SQL, an outage leaves no receipt behind, so it is logged as a
-            // skipped deletion rather than a failed one.
+            // This error is only logged, because the caller rethrows the attempt's own exception, so that a database
+            // outage leads to a retry. Only a handler's raw SQL can commit the receipt early, so without raw SQL there
+            // is no receipt to delete. An outage is then harmless, and is logged as a skipped deletion, not a failed
+            // one.
             var isOutage = e is DbException or OperationCanceledException
                 || _context.Database.GetDbConnection().State != ConnectionState.Open;
             if (isOutage && !hasRunRawSql)
@@ -187,8 +187,8 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         }
         catch (DbException) when (_table.Dialect.RefusesSecondRollback)
         {
-            // The handler's own SQL has ended the transaction, so the rollback has failed. The context still refers to
-            // that transaction, so clear the reference.
+            // The disposal has tried to roll back, and has failed because the handler's own SQL had already ended the
+            // transaction. The DbContext still refers to that transaction, so clear the reference.
             await _context.Database.UseTransactionAsync(null).ConfigureAwait(false);
         }
     }
@@ -200,8 +200,9 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
     private sealed class SingleAttemptStrategy(DbContext context) : ExecutionStrategy(context, 0, TimeSpan.Zero)
     {
         /// <summary>
-        /// Copies the value of the context's own strategy, although this strategy never retries. If the value is true,
-        /// EF Core buffers results, and a handler may rely on that to run queries inside a loop over another query.
+        /// Reports the same value as the execution strategy that the application has configured, although this strategy
+        /// never retries. If the value is true, EF Core buffers query results. A handler may rely on that buffering to
+        /// run a query while it loops over the results of another query.
         /// </summary>
         public override bool RetriesOnFailure { get; } = context.Database.CreateExecutionStrategy().RetriesOnFailure;
 
@@ -210,7 +211,7 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
 }
 
 /// <summary>The result of an attempt that has ended without an exception.</summary>
-/// <param name="Outcome">Whether the work has run.</param>
+/// <param name="Outcome">Whether the work was committed, or why it did not run.</param>
 /// <param name="Receipt">The committed receipt, of this attempt or of an earlier one; null if there is none.</param>
 internal sealed record InboxResult(InboxOutcome Outcome, FloodInboxReceipt? Receipt = null);
 

@@ -35,9 +35,10 @@ internal sealed class InboxCoverage(
     }
 
     /// <summary>
-    /// Returns the end of an error message if another group or subscription gets the same messages as the named one,
-    /// under the same consumer name; otherwise null. The two would share their receipts, so only the first of them
-    /// would run each message. That is allowed only if both have the same handlers, as while a group is being renamed.
+    /// Checks whether another group or subscription gets the same messages as the named one, and writes the same
+    /// consumer name into its receipts (the rows that mark messages as handled). Whichever handled a message first
+    /// would then make the other skip it. That is allowed only if both have the same handler classes, as while a group
+    /// is being renamed. Returns null if there is no conflict, and otherwise a text that continues "The inbox ...".
     /// </summary>
     public string? FindSharedReceipts(string name)
     {

@@ -6,8 +6,9 @@ using FloodActors.Together.Presence;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Counts the duplicates that a flood's inboxes skip, for each consumer. Each counter is first reported as zero, so
-/// that monitoring sees its first increase.
+/// Counts, for each consumer, the messages that a flood's inboxes skip because they were already handled. Each counter
+/// is published with the value zero from the start. Otherwise its first sample would be 1, and a monitoring system
+/// would not see that as an increase.
 /// </summary>
 internal sealed class InboxMetrics
 {

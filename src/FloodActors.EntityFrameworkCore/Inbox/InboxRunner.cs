@@ -44,8 +44,9 @@ internal sealed class InboxRunner
         + Math.Max(Flood.Settings.StoreKeepFor.TotalMilliseconds, Flood.Settings.StoreKeepUnhandled.TotalMilliseconds));
 
     /// <summary>
-    /// Returns the exception for a receipt that another transaction holds. That transaction may still commit or roll
-    /// back, so the message is tried again without using up an attempt.
+    /// Creates the exception that postpones a message because another open transaction has inserted its receipt, the
+    /// row that marks the message as handled. That transaction may still commit or roll back, so the message is tried
+    /// again later, and this try does not count towards its limit of attempts.
     /// </summary>
     public static RetryAfterException CreatePostponement() =>
         new(PostponementDelay, "Another transaction holds the message's receipt.") { CountsAsAttempt = false };
@@ -74,17 +75,24 @@ internal sealed class InboxRunner
     }
 }
 
-/// <summary>One call of a handler.</summary>
+/// <summary>The delivery of one message to a handler.</summary>
 /// <param name="Name">The name of the handler's group or durable subscription.</param>
 /// <param name="Message">The message.</param>
-/// <param name="Cancellation">The handler's token.</param>
+/// <param name="Cancellation">The cancellation token that was passed to the handler.</param>
 internal sealed record InboxDelivery(string Name, FloodMessage Message, CancellationToken Cancellation);
 
-/// <summary>The work that commits together with one receipt.</summary>
+/// <summary>
+/// A handler's database work, which commits in one transaction with its <see cref="FloodInboxReceipt"/>.
+/// </summary>
 /// <param name="Context">The context that runs the transaction.</param>
 /// <param name="RunAsync">The application's code.</param>
-/// <param name="FinishAsync">Runs after that code and before the commit, and deals with unsaved changes.</param>
-/// <param name="OptOut">Advice for error messages, such as "move that code out of the work".</param>
+/// <param name="FinishAsync">
+/// Runs between the application's code and the commit. Depending on the kind of inbox, it saves the context's unsaved
+/// changes, or throws if there are any.
+/// </param>
+/// <param name="OptOut">
+/// The phrase with which error messages tell the user how to run code outside the inbox's transaction.
+/// </param>
 internal sealed record InboxWork(DbContext Context, Func<Task> RunAsync, Func<Task> FinishAsync, string OptOut)
 {
     public string? Step { get; init; }

@@ -14,7 +14,10 @@ internal sealed class InboxTable(DbContext context)
     /// </summary>
     private IQueryable<FloodInboxReceipt> Rows => context.Set<FloodInboxReceipt>().IgnoreQueryFilters();
 
-    /// <summary>Returns why a context cannot have an inbox, as the end of a sentence about the inbox.</summary>
+    /// <summary>
+    /// Returns why the inbox cannot use this context, or null if it can. The caller appends the text to "The inbox of"
+    /// and the context's name, to form an error message.
+    /// </summary>
     public static string? FindProblem(DbContext context) =>
         !context.Database.IsRelational() ? "needs a relational database. In tests, use an SQLite file."
         : context.Model.FindEntityType(typeof(FloodInboxReceipt)) is not null ? null

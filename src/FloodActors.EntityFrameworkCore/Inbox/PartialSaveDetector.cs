@@ -3,17 +3,21 @@ using Microsoft.EntityFrameworkCore;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Detects a failed save that has sent several statements without a savepoint. The transaction may then hold some of
-/// its rows, and the next save would write them again.
+/// Detects a partial save: a <c>SaveChanges</c> that has sent several statements and then failed, with no savepoint to
+/// roll back to. The open transaction may then contain some of that save's rows. EF Core still regards those rows as
+/// unsaved, so the next <c>SaveChanges</c> would write them again.
 /// </summary>
 internal sealed class PartialSaveDetector : IDisposable
 {
-    /// <summary>The number of statements of each running save. Saves nest if an interceptor saves.</summary>
+    /// <summary>
+    /// For each context, the number of statements that each running <c>SaveChanges</c> has sent. The counts form a
+    /// stack, because an interceptor can call <c>SaveChanges</c> during another save.
+    /// </summary>
     private readonly Dictionary<DbContext, Stack<int>> _statements = [];
 
     private bool _hasOwnSavepoint;
 
-    /// <summary>The exception of the first such save, or null if there was none.</summary>
+    /// <summary>The exception of the first partial save, or null if there was none.</summary>
     public Exception? Failure { get; private set; }
 
     public void OnSaveStarting(DbContext source) => SavesOf(source).Push(0);
@@ -21,9 +25,9 @@ internal sealed class PartialSaveDetector : IDisposable
     public void OnStatements(DbContext source, int count) => SavesOf(source).Push(Pop(source) + count);
 
     /// <summary>
-    /// Notes whether the handler, rather than EF Core, has set a savepoint. It is the handler's if no save is running,
-    /// or if EF Core's automatic savepoints are unavailable. Failed saves are then no longer reported, because such a
-    /// handler must roll them back itself.
+    /// Called when a savepoint is set, to note whether the application's message handler has set it, rather than EF
+    /// Core. EF Core sets one only during a save, and only if automatic savepoints are available. Once the handler has
+    /// set a savepoint, partial saves are no longer reported, because the handler is assumed to roll them back itself.
     /// </summary>
     public void OnSavepoint(DbContext source) =>
         _hasOwnSavepoint |= SavesOf(source).Count == 0 || LacksAutomaticSavepoints(source);
@@ -44,8 +48,8 @@ internal sealed class PartialSaveDetector : IDisposable
     {
         if (_statements.TryGetValue(source, out var saves)) return saves;
         source.SavedChanges += OnSaved;
-        // Failures are observed through the context's event rather than an interceptor. An interceptor that sees a
-        // concurrency conflict cannot know whether a later interceptor suppresses that conflict.
+        // Use the context's SaveChangesFailed event, which fires only if the save really fails. An interceptor would
+        // also see concurrency conflicts that a later interceptor suppresses.
         source.SaveChangesFailed += OnSaveFailed;
         return _statements[source] = [];
     }

@@ -7,7 +7,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// queue, the driver would block a thread for each waiting transaction, and serve the transactions in no fixed order.
 /// </summary>
 /// <param name="isPerDatabase">
-/// True if each connection string has its own queue, so that tenants with a file each do not wait for each other.
+/// True for one queue per connection string, so that transactions on different database files do not wait for each
+/// other. False for a single queue that all databases share.
 /// </param>
 internal sealed class SqliteWriterQueue(bool isPerDatabase)
 {

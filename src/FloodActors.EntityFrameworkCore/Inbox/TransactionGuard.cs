@@ -11,7 +11,9 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 /// <param name="context">The inbox's context, which has begun the transaction.</param>
 /// <param name="dialect">The dialect of the context's database.</param>
-/// <param name="optOut">Advice for error messages, such as "move that code out of the work".</param>
+/// <param name="optOut">
+/// The phrase with which error messages tell the user how to run code outside the inbox's transaction.
+/// </param>
 internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, string optOut)
 {
     public const string EndedTransaction =
@@ -39,7 +41,10 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     /// <summary>The guard of the handler that has called this code, or null if there is none or it has ended.</summary>
     public static TransactionGuard? Current => Ambient.Value is { _hasReturned: false } guard ? guard : null;
 
-    /// <summary>True if the work has passed its own SQL to EF Core. Such SQL can commit the transaction.</summary>
+    /// <summary>
+    /// True if the handler's work has run raw SQL, as with <c>ExecuteSqlRaw</c> or <c>FromSql</c>. Unlike the SQL that
+    /// EF Core generates, raw SQL may have committed the inbox's transaction.
+    /// </summary>
     public bool HasRunRawSql { get; private set; }
 
     /// <summary>Runs the work, and throws unless it has stayed in the transaction and left it open.</summary>
@@ -94,12 +99,12 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     }
 
     /// <summary>
-    /// Counts the statements of a <c>SaveChanges</c> batch, except one. The batch is sent as a single command, which
-    /// <see cref="BeforeCommand"/> counts as one statement.
+    /// Reports the number of statements in a <c>SaveChanges</c> batch to the <see cref="PartialSaveDetector"/>. It
+    /// subtracts one, because EF Core sends the batch as one command, for which <see cref="BeforeCommand"/> adds one.
     /// </summary>
     public void BeforeBatch(BatchEventData batch)
     {
-        // A batch that inserts a model's seed data has no tracked entities.
+        // The batch's context is found through its first entity. A batch that inserts seed data has no entities.
         if (batch.Entries.FirstOrDefault()?.Context is { } source && IsInside(source))
             _saves.OnStatements(source, batch.CommandCount - 1);
     }

@@ -7,7 +7,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Turns publishes, jobs, scheduled messages and cancellations into rows of one context.</summary>
+/// <summary>
+/// Implements the outbox's calls, which publish or schedule a message, enqueue a job, or cancel a scheduled message.
+/// Each call adds a row for the outbox table to a <typeparamref name="TContext"/>.
+/// </summary>
 internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxService<TContext> service)
     : IFloodOutbox, IFloodJobOutbox
     where TContext : DbContext

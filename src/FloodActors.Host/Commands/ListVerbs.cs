@@ -65,10 +65,15 @@ internal static class ListVerbs
         string? IdOf(ParseResult parsed) => id is null ? null : parsed.GetValue(id);
     }
 
-    /// <summary>Adds the options that every list has, and the action that prints a page.</summary>
+    /// <summary>
+    /// Adds the options that all listing commands share, such as <c>--limit</c> and <c>--cursor</c>, and the action
+    /// that fetches one page of the list from a node and prints it.
+    /// </summary>
     /// <param name="command">The verb.</param>
     /// <param name="requestOf">Returns the list's route, and the parameters that select its rows.</param>
-    /// <param name="linesOf">Formats a page. The lines need not be sanitized.</param>
+    /// <param name="linesOf">
+    /// Formats a page as lines of text. This method makes them safe for the terminal, so the function need not.
+    /// </param>
     public static Command WithPaging(
         Command command, Func<ParseResult, (string Route, (string Name, object? Value)[] Filters)> requestOf,
         Func<JsonElement, ParseResult, IEnumerable<string>> linesOf)

@@ -3,7 +3,10 @@ using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>The <see cref="IFloodInbox"/> of a scope. It refuses calls unless a handler runs in that scope.</summary>
+/// <summary>
+/// Implements <see cref="IFloodInbox"/> for one dependency injection scope. Its methods throw unless a message handler
+/// is running in that scope.
+/// </summary>
 internal sealed class ScopedInbox : IFloodInbox
 {
     /// <summary>

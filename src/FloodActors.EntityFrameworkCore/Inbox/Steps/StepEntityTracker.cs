@@ -10,9 +10,10 @@ namespace FloodActors.EntityFrameworkCore;
 /// after the step's rollback. Those entities may hold rolled-back values, which a later save would commit.
 /// </summary>
 /// <remarks>
-/// The class does not restore earlier values, because EF Core would write them into value objects that other entities
-/// share. It keeps an entity tracked where that is safe, as for a job's status row, because EF Core silently ignores
-/// changes to a detached one.
+/// The entities are detached instead of being reset to their earlier values, because EF Core would write those values
+/// into value objects that other entities may share. Entities that the step cannot have changed stay tracked where
+/// possible, because EF Core silently ignores changes to a detached entity. For example, a handler may load a status
+/// row before the step, and update that row after the step has failed.
 /// </remarks>
 internal sealed class StepEntityTracker : IDisposable
 {
@@ -22,8 +23,9 @@ internal sealed class StepEntityTracker : IDisposable
 
     /// <param name="tracker">The change tracker of the step's context.</param>
     /// <param name="lastSteps">
-    /// Maps each entity that a step of this handler call has begun to track to the last step that has changed it. Any
-    /// other tracked entity is a handler entity: the handler has loaded it outside the steps, and may still use it.
+    /// Shared by all steps of one handler call. Its keys are the entities that those steps have loaded or added, and
+    /// each value is the tracker of the last step that touched the entity. A tracked entity that is not a key is a
+    /// "handler entity": the handler has loaded it outside any step, and may still use it.
     /// </param>
     public StepEntityTracker(ChangeTracker tracker, ConditionalWeakTable<object, StepEntityTracker> lastSteps)
     {
@@ -34,10 +36,11 @@ internal sealed class StepEntityTracker : IDisposable
 
     /// <summary>
     /// Detaches the entities that the step has loaded, added or changed, and every entity for which
-    /// <see cref="HasNavigations"/> is true. If that includes an entity that the handler has loaded outside the steps,
-    /// the method detaches all entities, and returns false.
+    /// <see cref="HasNavigations"/> is true. If one of those was loaded by the handler outside any step, or if EF Core
+    /// throws, the method detaches all entities. Returns false if it has detached an entity that the handler had
+    /// loaded.
     /// </summary>
-    /// <param name="cause">The exception with which EF Core has refused the step's changes, if any.</param>
+    /// <param name="cause">The exception that was thrown while detecting changes or detaching, or null.</param>
     public bool TryDetach(out Exception? cause)
     {
         var settings = (_tracker.AutoDetectChangesEnabled, _tracker.CascadeDeleteTiming);
@@ -69,9 +72,9 @@ internal sealed class StepEntityTracker : IDisposable
     }
 
     /// <summary>
-    /// Returns whether an entity type is part of a relationship that has a navigation. Every entity of such a type
-    /// counts as changed by the step, because a step can change a collection, as by adding a many-to-many row, while
-    /// the entity with that collection stays <c>Unchanged</c>.
+    /// Returns whether an entity type is part of a relationship that has a navigation property. After a rollback, every
+    /// entity of such a type is detached, because its state does not show whether the step has changed it. For example,
+    /// adding to a many-to-many collection leaves the collection's owner <c>Unchanged</c>.
     /// </summary>
     private static bool HasNavigations(IEntityType type) =>
         type.GetForeignKeys().Concat(type.GetReferencingForeignKeys()).Any(key =>
@@ -81,7 +84,8 @@ internal sealed class StepEntityTracker : IDisposable
     private void OnTracked(object? sender, EntityTrackedEventArgs e) => _lastSteps.AddOrUpdate(e.Entry.Entity, this);
 
     /// <summary>
-    /// Called when an entity's state changes, whether through the step or through <see cref="TryDetach"/>.
+    /// Records that this step has touched the entity, or sets <see cref="_hasReachedHandlerEntity"/> if the handler had
+    /// loaded the entity outside any step. The event also fires when <see cref="TryDetach"/> detaches an entity.
     /// </summary>
     private void OnStateChanged(object? sender, EntityStateChangedEventArgs e)
     {

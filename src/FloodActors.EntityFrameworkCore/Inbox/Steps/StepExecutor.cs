@@ -12,9 +12,10 @@ namespace FloodActors.EntityFrameworkCore;
 /// contexts may run concurrently.
 /// </summary>
 /// <remarks>
-/// A handler may catch an exception of a step's own work. But if the inbox has refused or postponed a step, or the
-/// handler was cancelled, an exception is thrown when the handler returns. Otherwise, a handler that catches every
-/// exception would finish its message although steps are missing.
+/// A handler may catch an exception from a step's own work, and carry on. But if the inbox has rejected a step as
+/// invalid or postponed it, or if the handler was cancelled, <see cref="ThrowIfUnfinished"/> throws after the handler
+/// has returned. Otherwise, a handler that catches every exception would have its message marked as handled although
+/// some steps never ran.
 /// </remarks>
 internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleaner, InboxDelivery delivery)
 {
@@ -25,8 +26,9 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     private readonly HashSet<DbContextId> _clearedContexts = [];
     private readonly ConditionalWeakTable<object, StepEntityTracker> _lastSteps = [];
 
-    // The receipts that this handler call has committed or found. The same step has the same key in every tenant's
-    // database, so a receipt is identified by its random nonce and its expiry time too.
+    // The receipts (rows that mark a step as done) that this handler call has committed or found, kept to detect a step
+    // name that is used twice. A handler may run the same step in several databases, where the receipts have equal ids.
+    // The random nonce and the expiry time tell those receipts apart.
     private readonly HashSet<(Guid Id, int Nonce, long ExpiresAtUnixMs)> _receipts = [];
     private volatile bool _isUsed;
     private Exception? _refusal;
@@ -40,7 +42,8 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     public async Task<bool> RunAsync(DbContext context, string? step, Func<Task> run, IsolationLevel isolationLevel)
     {
         _isUsed = true;
-        // The id identifies one use of a context, because a pooled context gets a new id each time it is rented.
+        // Identify the context by its ContextId rather than by reference. A context pool reuses the same object, but
+        // gives it a new ContextId each time it is rented.
         var (lease, ended) = (context.ContextId, new TaskCompletionSource());
         Reserve(context, ended.Task);
         try
@@ -64,8 +67,9 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     }
 
     /// <summary>
-    /// Waits for the steps that the handler has not awaited. The end of the scope would dispose of their contexts,
-    /// which can leave their connections in open transactions.
+    /// Waits for any steps that are still running when the handler returns, because the handler has not awaited them.
+    /// Without this wait, the handler's service scope would dispose of the contexts that those steps are using, which
+    /// can leave connections in open transactions.
     /// </summary>
     public Task WaitForRunningStepsAsync()
     {
@@ -82,8 +86,9 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     /// </summary>
     public void ThrowIfUnfinished()
     {
-        // A cancelled token normally forces a retry. A job that was itself cancelled is never retried, so in that case
-        // the handler's own return or exception decides the outcome.
+        // If the handler has used the inbox and its token is cancelled, it may have left out steps, so throw to get a
+        // retry. Do not throw if the token fired on a request to cancel the job. Such a job is never retried, so the
+        // handler's own result stands.
         if (_isUsed && !CancelledJobTokens.Contains(delivery.Cancellation))
             delivery.Cancellation.ThrowIfCancellationRequested();
         if (Volatile.Read(ref _refusal) is { } refusal) ExceptionDispatchInfo.Throw(refusal);
@@ -92,8 +97,8 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     private static bool HasChanges(DbContext context)
     {
         if (!context.ChangeTracker.AutoDetectChangesEnabled) context.ChangeTracker.DetectChanges();
-        // ChangeTracker.HasChanges is cheap, but stays true after EF Core 10 has saved an update of a complex
-        // collection. The entries must therefore confirm a true result.
+        // ChangeTracker.HasChanges is cheap, but in EF Core 10 it wrongly stays true after an update of a complex
+        // collection has been saved. If it returns true, the slower check of each entry's state therefore decides.
         return context.ChangeTracker.HasChanges() && ChangedEntriesOf(context).Any();
     }
 
@@ -148,8 +153,9 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
             + "SaveChangesAsync, or discard them, for example with Entry(entity).ReloadAsync().");
 
     /// <summary>
-    /// Refuses a step name that this handler call has already used. The first step's receipt exists, so the second
-    /// step's work is skipped as a duplicate, and would be lost without this error.
+    /// Throws if this handler call has already run a step with the same name in the same inbox table. The second step
+    /// has found the first step's receipt and has been skipped as already done, so without this error its work would be
+    /// lost silently.
     /// </summary>
     private void ThrowIfRepeated(FloodInboxReceipt receipt, string? step)
     {

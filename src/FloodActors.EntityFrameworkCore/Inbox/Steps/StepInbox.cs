@@ -4,8 +4,9 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// The inbox behind <see cref="IFloodInbox"/>. It tells the scope's <see cref="IFloodInbox"/> which message is being
-/// handled, and uses no database until the handler runs a step, which is one call of <c>RunOnceAsync</c>.
+/// The singleton that the host calls around each message handler to make <see cref="IFloodInbox"/> work. It tells the
+/// <see cref="ScopedInbox"/> of the handler's scope which message is being handled. It uses no database until the
+/// handler runs a step, which is one call of <c>RunOnceAsync</c>.
 /// </summary>
 internal sealed class StepInbox : IHandlerInbox
 {
@@ -47,9 +48,9 @@ internal sealed class StepInbox : IHandlerInbox
         var inbox = scope.GetRequiredService<ScopedInbox>();
         var steps = inbox.Steps = new StepExecutor(_runner, _cleaner, new InboxDelivery(name, message, cancellation))
         {
-            // Two handlers with one consumer name share their receipts, and would skip each other's steps. That is
-            // refused at the first step, and not at the host's start, because handlers that never call the inbox must
-            // keep working.
+            // Problem is set if another handler records the same messages under the same consumer name, so that each
+            // would skip the steps that the other has done. The error is thrown at the first RunOnceAsync call instead
+            // of at the host's start, because the conflict is harmless for handlers that never call the inbox.
             Problem = _sharedReceipts[name],
         };
         try

@@ -4,8 +4,9 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Deletes expired receipts after a step (one call of <c>RunOnceAsync</c>), through the handler's context. A background
-/// task could not delete them, because only the handler knows how to reach a tenant's database.
+/// Deletes expired <see cref="FloodInboxReceipt"/> rows after a step (one call of <c>RunOnceAsync</c>), using the
+/// <see cref="DbContext"/> that the handler has passed to that step. A background task could not do this, because only
+/// the handler knows which database to use, for example if each tenant has its own.
 /// </summary>
 /// <remarks>
 /// In each minute (a round), the first step that uses a table deletes one batch of receipts. Each further step deletes
@@ -19,12 +20,16 @@ internal sealed class StepReceiptCleaner(
 
     private readonly Lock _gate = new();
 
-    // For each table, the expiry time from which the next batch of this minute deletes. The value is null while a batch
-    // runs, and once the table has no more expired receipts.
+    // For each inbox table, where the current round continues: its next batch deletes the receipts that expired at or
+    // after this time (in Unix milliseconds). Null means that no batch is due, because one is running or has failed, or
+    // because the table has no more expired receipts.
     private readonly Dictionary<(string Connection, string Table), long?> _nextBatches = [];
     private long _roundStartedAt = clock.GetTimestamp();
 
-    /// <summary>Logs a failure instead of throwing, because the step has already succeeded.</summary>
+    /// <summary>
+    /// Deletes one batch of expired receipts from the context's inbox table, if a batch is due. A failure is logged
+    /// instead of thrown, because the handler's step has already succeeded.
+    /// </summary>
     public async Task DeleteBatchIfDueAsync(DbContext context, CancellationToken cancellation)
     {
         var table = new InboxTable(context);
@@ -39,7 +44,7 @@ internal sealed class StepReceiptCleaner(
                 fromUnixMs, clock.GetUtcNow().ToUnixTimeMilliseconds(), wait.Token).ConfigureAwait(false);
             lock (_gate) _nextBatches[key] = next;
         }
-        // The provider and the application's interceptors may throw any exception.
+        // Catch every type of exception, because the EF Core provider and the application's interceptors may throw any.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             if (!cancellation.IsCancellationRequested) logger.CleanUpFailed(e, context.GetType().Name);

@@ -5,8 +5,9 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// The inbox of <c>AddFloodInbox&lt;TContext&gt;</c>, which <see cref="IFloodInbox"/> supersedes. It runs each covered
-/// handler in one transaction of its scope's context, and saves that context. Existing applications rely on this
+/// The inbox that <c>AddFloodInbox&lt;TContext&gt;</c> registers, and that <see cref="IFloodInbox"/> supersedes. It
+/// runs each handler that <see cref="FloodInboxOptions.AppliesTo"/> selects in one transaction on the handler's scoped
+/// <typeparamref name="TContext"/>, and saves that context before the commit. Existing applications rely on this
 /// behaviour, so it must not change.
 /// </summary>
 internal sealed class WrappingInbox<TContext> : IHandlerInbox
@@ -26,8 +27,8 @@ internal sealed class WrappingInbox<TContext> : IHandlerInbox
     public WrappingInbox(IServiceProvider root, string floodName, FloodInboxOptions options)
     {
         (_root, _floodName, _options) = (root, floodName, options);
-        // All SQLite databases share one queue here. Earlier releases ran these handlers one at a time, and an
-        // application may rely on that.
+        // With SQLite, this inbox runs one handler at a time, even if the handlers use different database files.
+        // Released versions behave that way, and an application may rely on it.
         _runner = new InboxRunner(root, floodName, options, new SqliteWriterQueue(isPerDatabase: false));
         _check = new Lazy<Task>(CheckOnceAsync);
     }

@@ -196,10 +196,11 @@ internal sealed record DeadLetterSelection(
             : WithFileAsync(file => use(file.QueueOf(Name!, Topic, onDamaged)));
 
     /// <summary>
-    /// Returns true if the command reads a consumer group's replicated dead letters, and false if it reads a local
-    /// node's store file. The file is preferred if that node runs a member of the group, because the file also has the
-    /// dead letters that are not replicated. If this process cannot see the file, for example because it runs in
-    /// another container of the node's pod, the command falls back to the replicated dead letters.
+    /// Chooses where the command reads dead letters. True means the copy of a consumer group's dead letters that is
+    /// replicated between the nodes, and false means the store file of a node on this machine. If the selected node is
+    /// on this machine and runs a member of the group, its file is preferred, because the file also has the dead
+    /// letters that are not replicated. If this process cannot see that file, for example because it runs in another
+    /// container, the command uses the replicated copy.
     /// </summary>
     private async Task<bool> IsReplicatedGroupAsync()
     {

@@ -7,15 +7,16 @@ using FloodActors.Remoting;
 namespace FloodActors.Host.Commands;
 
 /// <summary>
-/// Replaces a DNS name with the IP address that the node behind the name advertises. Akka accepts messages only for the
-/// advertised address, and a replica in a container advertises its IP address instead of its service's name.
+/// Replaces the DNS name in a peer's address with the IP address that the peer advertises, which is the address that it
+/// reports as its own when it is dialled. Akka accepts only messages that are sent to the advertised address. A node in
+/// a container, for example, advertises its IP address, although clients dial it by a service name.
 /// </summary>
 internal static class PeerAliasResolver
 {
     /// <summary>
-    /// Returns the actor path with the IP address that the peer advertises, if the dialled DNS name resolves to that IP
-    /// address; otherwise null. The DNS check is needed because a peer behind a tunnel or a load balancer advertises a
-    /// private IP address, which can belong to an unrelated node in this machine's network.
+    /// Returns the dialled actor path with its DNS name replaced by the IP address that the peer advertises. Returns
+    /// null unless that name resolves to that IP address. This check is needed because a peer behind a tunnel or a load
+    /// balancer advertises a private IP address, which in this machine's network can belong to an unrelated node.
     /// </summary>
     /// <param name="dials">The results of the node's connection attempts.</param>
     /// <param name="dialled">The actor path that has not answered.</param>
@@ -34,7 +35,8 @@ internal static class PeerAliasResolver
         }
         catch (SocketException)
         {
-            // Ignore a failed lookup. The command then times out, and its error names the advertised address.
+            // If the DNS lookup fails, keep the dialled address. The CLI command then times out while connecting, and
+            // its error message names the address that the peer advertises.
             return null;
         }
     }
