@@ -3,8 +3,9 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Together.Jobs;
 
 /// <summary>
-/// Finds the replicated copy that a group keeps of a dead-lettered or postponed job. That copy remains after retention
-/// has deleted the message from the log.
+/// Finds the copy that a consumer group keeps of a job that is dead-lettered or postponed (delayed until a later
+/// attempt). The copy is a keyed value that is replicated to the other nodes. It remains after retention has deleted
+/// the job's message from the log.
 /// </summary>
 internal static class JobCopies
 {
@@ -20,9 +21,9 @@ internal static class JobCopies
             .ConfigureAwait(false))?.Value.Topic;
 
     /// <summary>
-    /// Repeats a cancellation request in the replicated copy that a group keeps of a postponed job. Retention can
-    /// delete the request from the log while the group has no member. A member that starts later would then find only
-    /// the copy, and would run the cancelled job.
+    /// Sets a cancellation flag in the copy that a consumer group keeps of a postponed job. The cancellation request
+    /// itself is a log record, which retention can delete while the group has no member. Without the flag, a member
+    /// that starts later would find only the copy, and would run the cancelled job.
     /// </summary>
     public static async Task MarkCancelledAsync(Flood flood, string topic, string group, MessageId id)
     {
@@ -47,7 +48,8 @@ internal static class JobCopies
         }
         catch (InvalidDataException)
         {
-            // Treat a value that cannot be parsed as missing. The group's members count and log such values.
+            // Treat a value that cannot be parsed as missing. It need not be reported here, because the consumer
+            // group's members count and log such values.
             return null;
         }
     }

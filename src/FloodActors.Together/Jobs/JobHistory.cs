@@ -4,15 +4,24 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Jobs;
 
-/// <summary>What the records of one group say about a message. The class has no clock and performs no I/O.</summary>
-/// <param name="Status">The status by the records alone. They do not show that a job is running.</param>
+/// <summary>
+/// The history of one message in one consumer group, built from the group's records in the log (attempts, completions,
+/// dead letters and requests). The class has no clock and performs no I/O.
+/// </summary>
+/// <param name="Status">
+/// The status that follows from those records alone. It is never <c>Running</c>, because the records do not show
+/// whether a handler is running now.
+/// </param>
 internal sealed record JobHistory(JobGroupStatus Status)
 {
     public const int MaxFailures = 100;
 
     private static readonly long MaxUnixMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
-    /// <summary>Whether the status counts as final, so that a search need not read the group's later records.</summary>
+    /// <summary>
+    /// Whether the message has succeeded or the group has skipped it. A search of the log treats these two states as
+    /// final, and need not read the group's later records.
+    /// </summary>
     public bool IsFinal => Status.State is JobState.Succeeded or JobState.PassedOver;
 
     /// <summary>Whether the log has a request to cancel the message, even if the message has ended since.</summary>
@@ -23,7 +32,10 @@ internal sealed record JobHistory(JobGroupStatus Status)
     public static DateTimeOffset TimeOf(long unixMs) =>
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(unixMs, 0, MaxUnixMs));
 
-    /// <summary>Returns the history with one more record applied, given the record's author and time.</summary>
+    /// <summary>
+    /// Returns this history updated with one record of the group, which <paramref name="node"/> wrote at the time
+    /// <paramref name="at"/>. A record that does not concern the message <paramref name="id"/> changes nothing.
+    /// </summary>
     public JobHistory Apply(MessageId id, GroupMessage? record, string node, DateTimeOffset at) => record switch
     {
         WorkCompleted done when done.Ids.Contains(id) || done.ContentIds.Contains(id) =>
@@ -56,9 +68,10 @@ internal sealed record JobHistory(JobGroupStatus Status)
     }
 
     /// <summary>
-    /// Applies a completion record. Both sides of a network partition can finish a message, so there can be several
-    /// such records. The outcome that comes first in <see cref="JobState"/> then wins, which favours a success, because
-    /// the handler's effects exist. Of two equal outcomes, the earlier one wins.
+    /// Applies a record that reports the message as finished. There can be several such records, because both sides of
+    /// a network partition can finish the message. The outcome that is declared first in <see cref="JobState"/> then
+    /// wins. A success thus beats every other outcome, which is intended because the handler's side effects have
+    /// happened. Of two equal outcomes, the one with the earlier time wins.
     /// </summary>
     private JobGroupStatus Complete(MessageOutcome? outcome, string node, DateTimeOffset at)
     {
@@ -79,8 +92,8 @@ internal sealed record JobHistory(JobGroupStatus Status)
     }
 
     /// <summary>
-    /// Applies a record that dead-letters the message. A record with 0 attempts only says that a requested retry did
-    /// not run, so the status then keeps the reason from the earlier failure.
+    /// Applies a record that dead-letters the message. A record with 0 attempts reports no new failure: a retry of the
+    /// dead letter was requested, but the handler was not called. The status then keeps the earlier failure's reason.
     /// </summary>
     private JobGroupStatus DeadLetter(WorkDeadLettered dead, string node, DateTimeOffset at) => Status with
     {

@@ -3,7 +3,9 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Jobs;
 
-/// <summary>The facts about a message in this node's log.</summary>
+/// <summary>
+/// The topic, log position, sequence id (origin and number) and publish time of a message in this node's log.
+/// </summary>
 internal sealed record LoggedMessage(string? Topic, long Position, MessageId SequenceId, DateTimeOffset? Appended)
 {
     public static LoggedMessage Of(FloodMessage message) =>
@@ -17,14 +19,16 @@ internal sealed record LoggedMessage(string? Topic, long Position, MessageId Seq
 /// </summary>
 internal sealed class JobLogSearcher(Flood flood)
 {
-    /// <summary>The number of searches that are remembered. A further search evicts the oldest one.</summary>
+    /// <summary>
+    /// The most message ids whose search progress is remembered. A search for one more id evicts the oldest entry.
+    /// </summary>
     private const int MaxSearches = 2_000;
 
     private const int FirstWindow = 256;
 
     /// <summary>
-    /// The most log positions that a search reads backwards in one step. Between steps, the search checks whether its
-    /// message has been appended to the end of the log meanwhile.
+    /// The most log positions that a search covers in one backward step. Between steps, the search also reads the
+    /// entries that have been appended meanwhile, so this limit bounds how late it notices a newly arrived message.
     /// </summary>
     private const int MaxWindow = 64 << 10;
 
@@ -32,8 +36,9 @@ internal sealed class JobLogSearcher(Flood flood)
     private readonly Dictionary<MessageId, Search> _searches = [];
     private readonly Queue<MessageId> _order = new();
 
-    // A search holds this lock while it reads one page of the log, and releases it between pages. All searches together
-    // therefore use one thread, and a short search need not wait for a long one to finish.
+    // A search holds this lock while it reads one page of the log, and releases it between pages. Only one page is
+    // therefore read at a time, however many searches are running. The searches also take turns, so a short search need
+    // not wait for a long one to finish.
     private readonly SemaphoreSlim _turn = new(1);
 
     public static JobLogSearcher Of(Flood flood) => flood.StateOf(static flood => new JobLogSearcher(flood));
@@ -43,7 +48,7 @@ internal sealed class JobLogSearcher(Flood flood)
     /// </summary>
     public void Remember(FloodMessage message) => SearchFor(message.Id).Message ??= LoggedMessage.Of(message);
 
-    /// <summary>Returns the message; null if the log does not have it.</summary>
+    /// <summary>Searches this node's log for the message with the given id. Returns null if the log lacks it.</summary>
     public async Task<LoggedMessage?> FindAsync(MessageId id, CancellationToken cancellation)
     {
         var search = SearchFor(id);
@@ -70,7 +75,9 @@ internal sealed class JobLogSearcher(Flood flood)
         }
     }
 
-    /// <summary>Returns a message's history in the given groups, and in any other group whose records name it.
+    /// <summary>
+    /// Returns a message's history in each consumer group, by group name. The result covers the given groups, and any
+    /// other group of the topic whose log records mention the message.
     /// </summary>
     public async Task<Dictionary<string, JobHistory>> ReadHistoryAsync(
         MessageId id, string topic, IReadOnlyCollection<string> groups, CancellationToken cancellation)
@@ -112,7 +119,8 @@ internal sealed class JobLogSearcher(Flood flood)
         }
         catch (InvalidDataException)
         {
-            // An invalid record has had no effect on the message. The group's members count and log it.
+            // Skip an invalid record. The group's members skip it too, so it has not changed the message's state. They
+            // also count and log it, so it need not be reported here.
         }
     }
 
@@ -129,7 +137,8 @@ internal sealed class JobLogSearcher(Flood flood)
     }
 
     /// <summary>
-    /// Reads one page of the log. The page's next position is always beyond its start, so a search cannot loop.
+    /// Reads one page of the log. If the read makes no progress, the returned page's <c>Next</c> is set to the end of
+    /// the queried range, so that the caller's loop ends instead of reading the same position forever.
     /// </summary>
     private async Task<LogRangePage> ReadPageAsync(LogRangeQuery query, CancellationToken cancellation)
     {
@@ -158,7 +167,9 @@ internal sealed class JobLogSearcher(Flood flood)
 
     private sealed class Search
     {
-        /// <summary>Lets one caller at a time continue the search.</summary>
+        /// <summary>
+        /// Lets only one caller at a time advance this search, which all callers for one message id share.
+        /// </summary>
         public SemaphoreSlim Gate { get; } = new(1);
 
         public LoggedMessage? Message { get; set; }
@@ -166,7 +177,10 @@ internal sealed class JobLogSearcher(Flood flood)
         /// <summary>The range of the log that has been searched for the message; null before the first page.</summary>
         public (long From, long Before)? Searched { get; set; }
 
-        /// <summary>The histories by group, from the records before <see cref="NextRecord"/>.</summary>
+        /// <summary>
+        /// The message's history in each consumer group, by group name. The histories include the log's records up to,
+        /// but excluding, the log position <see cref="NextRecord"/>.
+        /// </summary>
         public Dictionary<string, JobHistory> Histories { get; } = [];
 
         public long NextRecord { get; set; }

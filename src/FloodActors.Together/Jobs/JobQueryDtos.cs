@@ -5,17 +5,21 @@ namespace FloodActors.Together.Jobs;
 
 // Nodes of different releases exchange these records, so a release may only add optional properties.
 
-/// <summary>Asks a node about a message.</summary>
+/// <summary>Asks another node for the state of a job's message.</summary>
 /// <param name="Id">The message's id, as text.</param>
-/// <param name="Topic">Its topic. If that is null, only the members that hold the message unfinished report.</param>
-/// <param name="MaxBytes">The size limit of a <see cref="JobLookup"/>.</param>
+/// <param name="Topic">
+/// The message's topic; null if the asking node does not know it. With null, a consumer group member reports only if it
+/// has the message and has not finished it.
+/// </param>
+/// <param name="MaxBytes">The size limit of the answer, if that answer is a <see cref="JobLookup"/>.</param>
 internal sealed record JobQuestion(
     [property: JsonPropertyName("id")] string Id, [property: JsonPropertyName("topic")] string? Topic = null,
     [property: JsonPropertyName("maxBytes")] int MaxBytes = 0)
 {
     /// <summary>
-    /// Whether the asking node needs only the groups, the outcomes and the dead letters. The answering node then does
-    /// not ask the group members on other nodes whether they are running the message.
+    /// Whether the asking node only needs to know which consumer groups the job has, and whether the job has ended or
+    /// is dead-lettered in each. The answering node then saves the time of asking the group members on other nodes
+    /// whether they are running the job.
     /// </summary>
     [JsonPropertyName("skipsMembers"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool SkipsMembers { get; init; }
@@ -25,12 +29,15 @@ internal sealed record JobQuestion(
 internal sealed record MemberJobReport(
     [property: JsonPropertyName("topic")] string Topic, [property: JsonPropertyName("group")] string Group)
 {
-    /// <summary>The state as the member sees it. It is unknown if the member has not loaded the message.</summary>
+    /// <summary>
+    /// The message's state as the member sees it; <c>Unknown</c> if the member has not loaded the message.
+    /// </summary>
     [JsonPropertyName("state")]
     public JobState State { get; init; }
 
     /// <summary>
-    /// Whether the member is the one that may start the message. If so, no other member is running the message.
+    /// Whether the reporting member is the one member of its group that may start a handler for the message now. If so,
+    /// no other member is handling the message.
     /// </summary>
     [JsonPropertyName("isOwner")]
     public bool IsOwner { get; init; }
@@ -39,11 +46,14 @@ internal sealed record MemberJobReport(
     [JsonPropertyName("partitions")]
     public int Partitions { get; init; }
 
-    /// <summary>The number of the running attempt.</summary>
+    /// <summary>Which attempt of the message is running; set only if the state is <c>Running</c>.</summary>
     [JsonPropertyName("attempt")]
     public int Attempt { get; init; }
 
-    /// <summary>When the running attempt started, or when the delay of a retrying message ends.</summary>
+    /// <summary>
+    /// A time in Unix milliseconds. In the state <c>Running</c>, it is the start of the attempt. In the state
+    /// <c>Retrying</c>, it is the time at which the next attempt is due.
+    /// </summary>
     [JsonPropertyName("at")]
     public long UnixMs { get; init; }
 
@@ -58,11 +68,11 @@ internal sealed record MemberJobReport(
 }
 
 /// <summary>
-/// A job's status, and the members that may not have received the latest command for the job, such as a request to
-/// cancel it.
+/// A job's status, and the consumer group members that may not have received the latest command for the job, such as a
+/// request to cancel it.
 /// </summary>
-/// <param name="Status">The status.</param>
-/// <param name="Unconfirmed">For each group, the nodes whose members may not know of a command.</param>
+/// <param name="Status">The job's status.</param>
+/// <param name="Unconfirmed">For each group name, the nodes whose members may not have received that command.</param>
 internal sealed record JobLookup(
     [property: JsonPropertyName("status")] JobStatus Status,
     [property: JsonPropertyName("unconfirmed")] IReadOnlyDictionary<string, UnconfirmedMembers> Unconfirmed)
@@ -72,9 +82,15 @@ internal sealed record JobLookup(
     public static JobLookup NotFound(string note) => Of(new JobStatus { Note = note });
 }
 
-/// <summary>The nodes whose members may not know of a command for a job, such as a request to cancel it.</summary>
-/// <param name="Behind">The nodes that have answered, and are about to read the command.</param>
-/// <param name="Silent">The nodes that are unreachable, have not answered, or run an earlier release.</param>
+/// <summary>
+/// The nodes whose consumer group members may not know of a command for a job, such as a request to cancel it.
+/// </summary>
+/// <param name="Behind">
+/// The nodes whose members have answered a query about the job, but have not yet read the command from the log.
+/// </param>
+/// <param name="Silent">
+/// The nodes that are unreachable, have not answered that query, or run an earlier release that cannot answer it.
+/// </param>
 internal sealed record UnconfirmedMembers(
     [property: JsonPropertyName("behind")] IReadOnlyList<string> Behind,
     [property: JsonPropertyName("silent")] IReadOnlyList<string> Silent)
@@ -82,11 +98,17 @@ internal sealed record UnconfirmedMembers(
     public static UnconfirmedMembers None { get; } = new([], []);
 }
 
-/// <summary>Asks a member of a recurring job to reserve a triggered run.</summary>
+/// <summary>
+/// Asks a member of a recurring job's consumer group for permission to trigger a run outside the schedule. The member
+/// reserves the run for the caller only if the job has no other unfinished run.
+/// </summary>
 internal sealed record TriggerQuestion([property: JsonPropertyName("job")] string Job);
 
 /// <summary>The answer to a <see cref="TriggerQuestion"/>.</summary>
-/// <param name="IsReserved">Whether the caller may publish the run; null if the node has no member of the job.</param>
+/// <param name="IsReserved">
+/// Whether the caller may publish the message that starts the run; null if the answering node has no member of the
+/// job's consumer group.
+/// </param>
 internal sealed record TriggerAnswer([property: JsonPropertyName("reserved")] bool? IsReserved = null);
 
 [JsonSerializable(typeof(TriggerQuestion)), JsonSerializable(typeof(TriggerAnswer))]

@@ -9,18 +9,24 @@ using FloodActors.Wire;
 
 namespace FloodActors.Together.Jobs;
 
-/// <summary>Answers the built-in queries about jobs, and sends them to other nodes.</summary>
+/// <summary>Answers other nodes' built-in queries about jobs, and sends this node's queries to other nodes.</summary>
 internal static class JobResponders
 {
-    /// <summary>The query for the <see cref="MemberJobReport"/> of each group member on a node.</summary>
+    /// <summary>
+    /// The name of the query that asks a node for a <see cref="MemberJobReport"/> from each of its consumer group
+    /// members.
+    /// </summary>
     public const string MembersQuery = "$flood.job-members";
 
     /// <summary>
-    /// The query with which a node without a store asks another node for a job's whole <see cref="JobLookup"/>.
+    /// The name of the query that asks a node for a job's complete status, as a <see cref="JobLookup"/>. A node without
+    /// a store sends this query, because it has no history of jobs itself.
     /// </summary>
     public const string StatusQuery = "$flood.job-status";
 
-    /// <summary>The bytes of an answer's size limit that are reserved for the envelope around its body.</summary>
+    /// <summary>
+    /// The bytes that are subtracted from an answer's size limit to leave room for the envelope around its body.
+    /// </summary>
     private const int EnvelopeBytes = 2 << 10;
 
     private static readonly PerFloodServiceCache<ResponderRegistry> Started = new(StartAsync);
@@ -35,7 +41,11 @@ internal static class JobResponders
             BackgroundWork.Start(flood, "answer questions about jobs", () => Started.GetAsync(flood));
     }
 
-    /// <summary>Returns the reports of this node's members. See <see cref="JobQuestion"/>.</summary>
+    /// <summary>
+    /// Returns what each consumer group member on this node knows about a message. If <paramref name="topic"/> is
+    /// given, the members of that topic's groups report. Otherwise only the members that have the message and have not
+    /// finished it report.
+    /// </summary>
     public static MemberJobReport[] ReportsOf(Flood flood, MessageId id, string? topic) =>
     [
         .. GroupRegistry.Of(flood).Where(member => member.Definition.Topic is { } own && own == (topic ?? own))
@@ -43,14 +53,21 @@ internal static class JobResponders
             .Where(report => topic is not null || report.State is not (JobState.Unknown or JobState.Finished)),
     ];
 
-    /// <summary>Returns the size limit of a node's answer, which depends on the path to that node.</summary>
+    /// <summary>
+    /// Returns the most bytes that the answer from <paramref name="node"/> may have. If every node on some path to that
+    /// node can forward point-to-point (addressed) messages, the limit for such messages applies. Otherwise the answer
+    /// is relayed through the whole flood, which has its own limit.
+    /// </summary>
     public static int MaxAnswerBytes(PresenceService presence, NodeAdvertisement node)
     {
         var hasPath = node.Address == presence.Address || presence.PathTo(node.Address, out _) is not null;
         return (hasPath ? AddressedRecord.MaxBodyBytes : FallbackMessageSender.MaxRelayedBytes) - EnvelopeBytes;
     }
 
-    /// <summary>Asks one node. Returns its answer, or a phrase that says why there is none.</summary>
+    /// <summary>
+    /// Sends a query to one node. Returns that node's answer, or else a phrase such as "did not answer within 2 s",
+    /// which the caller puts after the node's name.
+    /// </summary>
     public static async Task<(TAnswer? Answer, string? Failure)> AskAsync<TQuestion, TAnswer>(
         Flood flood, NodeAdvertisement node, string query, TQuestion question, JsonTypeInfo<TQuestion> questionType,
         JsonTypeInfo<TAnswer> answerType, TimeSpan timeout, CancellationToken cancellation)
@@ -105,7 +122,10 @@ internal static class JobResponders
             return new(JsonSerializer.SerializeToUtf8Bytes(result, answerType), null);
         });
 
-    /// <summary>Returns a status with as many of the latest failures as fit into the answer.</summary>
+    /// <summary>
+    /// Answers a <see cref="StatusQuery"/>. If the job's status exceeds the size limit that the asking node has given,
+    /// the oldest failed attempts are left out of it.
+    /// </summary>
     private static async Task<JobLookup> LookUpAsync(Flood flood, JobQuestion question)
     {
         var found = await JobStatusReader.ReadAsync(flood, IdIn(question), default, question.SkipsMembers)

@@ -4,37 +4,45 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Together.Jobs;
 
 /// <summary>
-/// Decides the state of a job in one group, from its history, the checkpoints and the members' answers. The state is
-/// unknown unless these facts show it. The class has no clock and performs no I/O.
+/// Decides the state of a job in one consumer group. If the three inputs do not establish a state, the result is
+/// <c>Unknown</c> instead of a guess. The class has no clock and performs no I/O.
 /// </summary>
-/// <param name="history">What the log and the replicated copies say.</param>
-/// <param name="progress">The group's checkpoints.</param>
-/// <param name="members">The answers of the group's reachable members.</param>
+/// <param name="history">
+/// The job's history, from the group's log records and from the copy that the group keeps of a dead-lettered or
+/// postponed job.
+/// </param>
+/// <param name="progress">
+/// The group's checkpoints, in which each member periodically saves its state and the finished messages.
+/// </param>
+/// <param name="members">What the group's reachable members have answered when asked about the job.</param>
 internal sealed class JobStateResolver(JobHistory history, GroupProgress progress, IReadOnlyList<MemberAnswer> members)
 {
     private IEnumerable<MemberJobReport> Reports => members.Select(one => one.Report).OfType<MemberJobReport>();
 
     /// <summary>
-    /// The latest checkpoint of each node whose member cannot be reached, although that checkpoint does not say that
-    /// the member has stopped.
+    /// The latest checkpoint of each member that cannot be reached and may still be running. A member is left out if
+    /// its latest checkpoint says that it has stopped.
     /// </summary>
     private IEnumerable<CheckpointDto> Unreachable => progress.Checkpoints
         .OrderByDescending(one => (one.Generation, HasStopped(one))).DistinctBy(one => one.Node)
         .Where(one => !HasStopped(one) && members.All(member => member.Node != one.Node));
 
     /// <summary>
-    /// Whether a member or a checkpoint says that the job has ended, although this node has not read the job's
-    /// completion record.
+    /// Whether a member or a checkpoint says that the job is finished or dead-lettered, although this node has not yet
+    /// read the log record that reports this.
     /// </summary>
     public bool AwaitsRecord(MessageId id, LoggedMessage? message) => !history.Status.HasEnded
         && (progress.Finished.Contains(id, message?.SequenceId ?? id) || Reports.Any(report =>
             report.State is JobState.Finished or JobState.DeadLettered && report.State != history.Status.State));
 
-    /// <summary>Returns the members that may not know of the latest command for the job.</summary>
+    /// <summary>
+    /// Returns the members that may not know of the latest command for the job, such as a request to cancel it.
+    /// </summary>
     public UnconfirmedMembers FindUnconfirmed()
     {
-        // Members of every release obey a completion record, so only a member that is cut off can still run a job that
-        // has ended.
+        // If the job has ended, the reachable members need not confirm anything. They read the log record that reports
+        // the job as finished, and even members of earlier releases then do not start the job. Only an unreachable
+        // member, which may lack that record, can still run the job.
         var asked = history.Status.HasEnded ? [] : members;
         var behind = asked.Where(one => history.HasCancellation && one.Report is { KnowsCancellation: false });
         var silent = asked.Where(one => one.Failure is not null).Select(one => one.Node)
@@ -42,8 +50,9 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
         return new([.. behind.Select(one => one.Node)], [.. silent]);
     }
 
-    /// <param name="id">The message's id.</param>
-    /// <param name="message">The message; null if this node's log does not have it.</param>
+    /// <summary>Returns the job's status in the group.</summary>
+    /// <param name="id">The id of the job's message.</param>
+    /// <param name="message">That message; null if this node's log does not have it.</param>
     public JobGroupStatus Resolve(MessageId id, LoggedMessage? message)
     {
         if (history.Status.HasEnded) return history.Status;
@@ -79,13 +88,17 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
 
     private static bool HasStopped(CheckpointDto checkpoint) => checkpoint.State == (int)GroupState.Stopped;
 
-    /// <summary>Names the members that may run the job although no answer says so; null if there are none.</summary>
+    /// <summary>
+    /// Returns a phrase that names each member that has not answered or is unreachable, and so might be running the
+    /// job. Returns null if there is no such member.
+    /// </summary>
     private string? WhyItMayRun()
     {
         var reasons = members.Where(one => one.Failure is not null).Select(one => $"{one.Node} {one.Failure}");
-        // An unreachable member cannot be running the job if the members that have answered own all partitions. The
-        // same holds if another member has stopped in a later generation of the group, because the unreachable member
-        // had been replaced by then.
+        // Ignore an unreachable member that has been replaced, because it no longer owns the job's partition. It has
+        // been replaced if the members that have answered own all partitions between them. It has also been replaced if
+        // another member's checkpoint says "stopped" and has a higher generation than the unreachable member's
+        // checkpoint. The generation rises with every rebalance of the group.
         var replacedBefore = Reports.Sum(report => (long)report.Partitions) >= PartitionSet.Capacity ? long.MaxValue
             : progress.Checkpoints.Where(HasStopped).Select(one => one.Generation).Append(0).Max();
         reasons = reasons.Concat(

@@ -6,11 +6,14 @@ using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Jobs;
 
-/// <summary>Collects the facts for a job's status. See docs/internals/consumer-groups.md.</summary>
+/// <summary>
+/// Looks up a job's status in the scheduled messages, in the log, and by asking the members of the job's consumer
+/// groups. See docs/internals/consumer-groups.md.
+/// </summary>
 /// <param name="flood">The flood.</param>
-/// <param name="id">The message's id.</param>
-/// <param name="skipsMembers">See <see cref="JobQuestion.SkipsMembers"/>.</param>
-/// <param name="cancellation">Cancels the wait.</param>
+/// <param name="id">The id of the job's message.</param>
+/// <param name="skipsMembers">Whether to skip asking the group members on other nodes.</param>
+/// <param name="cancellation">Cancels the lookup.</param>
 internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembers, CancellationToken cancellation)
 {
     private const string NotFound = "The message was not found. It may still be in an outbox, may not have arrived, "
@@ -25,8 +28,9 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     private static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// How long a lookup waits for a job's completion record to arrive. A node without a store waits equally long to
-    /// learn of a node that answers queries about jobs.
+    /// The time limit for two waits. If a group member or a checkpoint says that a job has ended, a lookup waits this
+    /// long for the log record with the outcome to reach this node. A node without a store waits this long to discover
+    /// a node to which it can forward the lookup.
     /// </summary>
     private static readonly TimeSpan TransitTimeout = TimeSpan.FromSeconds(1);
 
@@ -47,8 +51,8 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     private async Task<JobLookup> ReadAsync()
     {
         var scheduled = await ScheduledJob.FindWaitingAsync(flood, id).ConfigureAwait(false);
-        // A due message stays in the schedule for a moment after it is published. It counts as scheduled only if the
-        // log lacks it.
+        // A scheduled job stays among the scheduled messages for a moment after it has been published to the log. If
+        // the job is due, therefore search the log too, and report the job as scheduled only if the log lacks it.
         var message = scheduled?.DueAt > flood.ScheduleTime ? null
             : await _log.FindAsync(id, cancellation).ConfigureAwait(false);
         if (message is null && scheduled is not null) return JobLookup.Of(scheduled);
@@ -77,8 +81,8 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     }
 
     /// <summary>
-    /// Returns the status, and whether a member says that the job has ended although its completion record has not
-    /// arrived.
+    /// Returns the job's status in all its groups. <c>AwaitsRecord</c> is true if a member or a checkpoint says that
+    /// the job has ended, but the log record with the outcome has not reached this node yet.
     /// </summary>
     private async Task<(JobLookup Found, bool AwaitsRecord)> ResolveAsync(
         string topic, LoggedMessage? message, Dictionary<string, GroupProgress> groups,
@@ -88,8 +92,10 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
             .ToDictionary(one => GroupDefinition.IdOf(topic, one.Key), one => one.Value);
         var answers = (await MemberSurvey.RunAsync(
             flood, id, topic, histories.Keys.Select(name => GroupDefinition.IdOf(topic, name)).ToHashSet().Contains,
-            // Ask all members if an unfinished job has been cancelled. Any of them can become the job's owner, so each
-            // must confirm that it knows of the cancellation.
+            // The survey may stop once each group in which the job is unfinished has given one answer that decides the
+            // job's state. If a cancellation has been requested, wait for all members instead, unless one reports the
+            // job as finished. Any member can become the job's owner, so each must confirm that it has read the
+            // request.
             sofar => skipsMembers || open.All(group => sofar.Exists(one => one.GroupId == group.Key
                 && (group.Value.HasCancellation
                     ? one.Report?.State == JobState.Finished : one.Report?.IsConclusive == true))),
@@ -115,8 +121,8 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     }
 
     /// <summary>
-    /// Adds what the replicated copy of a dead letter or of a postponed message says. Such a copy can outlive the
-    /// message's records in the log.
+    /// Adds to a job's history the facts from the copy that the group keeps of a dead-lettered or postponed job (see
+    /// <see cref="JobCopies"/>). That copy remains after retention has deleted the job's records from the log.
     /// </summary>
     private async Task<JobHistory> AddCopiesAsync(string topic, JobHistory history)
     {
@@ -139,8 +145,9 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     }
 
     /// <summary>
-    /// Returns the topic of an unfinished message that this node's log lacks, from a group's replicated copy of the
-    /// message or from a member that holds it. Returns null if neither exists.
+    /// Finds the topic of an unfinished job whose message is not in this node's log. The method first looks for the
+    /// copy that a group keeps of a dead-lettered or postponed job, and then asks the group members whether they have
+    /// the message. Returns null if both fail.
     /// </summary>
     private async Task<string?> FindTopicElsewhereAsync()
     {
@@ -151,7 +158,9 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
         return answers.Find(one => one.Report is not null)?.Report!.Topic;
     }
 
-    /// <summary>Asks other nodes, because this one has no store and therefore no history.</summary>
+    /// <summary>
+    /// Forwards the lookup to other nodes, because this node has no store and therefore no history of jobs.
+    /// </summary>
     private async Task<JobLookup> ForwardAsync()
     {
         var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);

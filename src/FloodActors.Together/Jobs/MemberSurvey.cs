@@ -3,25 +3,32 @@ using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Jobs;
 
-/// <summary>One member's answer to a <see cref="MemberSurvey"/>.</summary>
-/// <param name="GroupId">The <see cref="GroupDefinition.Id"/>.</param>
+/// <summary>One consumer group member's answer to a <see cref="MemberSurvey"/>.</summary>
+/// <param name="GroupId">The <see cref="GroupDefinition.Id"/> of the member's group.</param>
 /// <param name="Node">The name of the member's node.</param>
-/// <param name="Report">The answer; null if there is none, or if the survey did not need it.</param>
-/// <param name="Failure">A phrase that says why the member has not answered.</param>
+/// <param name="Report">
+/// What the member knows about the message; null if the member has failed to answer, or if the survey had enough
+/// answers and did not wait for this one.
+/// </param>
+/// <param name="Failure">A phrase that says why the member has failed to answer; otherwise null.</param>
 internal sealed record MemberAnswer(string GroupId, string Node, MemberJobReport? Report, string? Failure = null);
 
-/// <summary>Asks the members of groups about a message, because the log does not show what is running.</summary>
+/// <summary>
+/// Asks the members of consumer groups about a message, because the log does not show whether a handler is running for
+/// that message.
+/// </summary>
 internal static class MemberSurvey
 {
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>Returns an entry for each reachable member of the selected groups.</summary>
     /// <param name="flood">The flood.</param>
-    /// <param name="id">The message.</param>
-    /// <param name="topic">See <see cref="JobQuestion.Topic"/>.</param>
+    /// <param name="id">The message's id.</param>
+    /// <param name="topic">The message's topic; null if it is unknown. See <see cref="JobQuestion.Topic"/>.</param>
     /// <param name="selects">Selects the groups by their <see cref="GroupDefinition.Id"/>.</param>
     /// <param name="isEnough">
-    /// Tells whether the answers so far suffice, so that a slow member delays only the jobs that it may own.
+    /// Returns whether the answers so far suffice. The survey then stops waiting for the other members, so a slow
+    /// member does not delay the lookup of a job that another member has already reported on.
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
     public static async Task<List<MemberAnswer>> RunAsync(
@@ -53,8 +60,8 @@ internal static class MemberSurvey
             let report = Array.Find(reports, one => one is not null && IdOf(one) == member.Name)
             select new MemberAnswer(member.Name, node.Name, report, report is null ? failure : null));
 
-        // This method is async so that it returns a distinct task for each node. RunAsync uses the tasks as dictionary
-        // keys.
+        // RunAsync uses the returned tasks as dictionary keys, so each node needs its own task object. This method is
+        // async for that reason, instead of returning one shared completed task for all nodes of earlier releases.
         async Task<(MemberJobReport[]? Reports, string? Failure)> AskAsync(NodeAdvertisement node) =>
             !node.ControlsJobs ? (null, "runs an earlier release")
             : await JobResponders.AskAsync(

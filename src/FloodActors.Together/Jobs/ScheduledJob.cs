@@ -5,8 +5,8 @@ using FloodActors.Keys;
 namespace FloodActors.Together.Jobs;
 
 /// <summary>
-/// Finds a job among the scheduled messages. A job's id in the schedule is the text form of the message id that the job
-/// will have when it is published.
+/// Finds a job in the schedule, which holds the messages that wait to be published at a due time. Each entry of the
+/// schedule has a text id. For a job, that text is the message id that the job will have once it is published.
 /// </summary>
 internal static class ScheduledJob
 {
@@ -14,15 +14,19 @@ internal static class ScheduledJob
     public static async Task<JobStatus?> FindWaitingAsync(Flood flood, MessageId id)
     {
         if (await flood.FindScheduledJobAsync(id).ConfigureAwait(false) is not { } job) return null;
-        // Register the job's topic in the catalog now. If the job is cancelled later, its tombstone in the schedule
-        // does not name the topic, so FindCancelledAsync can only try each topic that the catalog knows.
+        // Add the job's topic to GroupCatalog, this node's list of known consumer groups and their topics. If the job
+        // is cancelled later, only a tombstone remains, under a key that is made of the topic and the id.
+        // FindCancelledAsync is given only the id, so it finds the tombstone by trying each job topic in that list.
         GroupCatalog.Of(flood).DeclareJob(JobTopics.NameIn(job.Topic)!);
         var groups = (await GroupCatalog.Of(flood).GroupsOfAsync(job.Topic).ConfigureAwait(false)).Keys
             .Order(StringComparer.Ordinal).Select(name => new JobGroupStatus(name, JobState.Waiting));
         return new JobStatus { Topic = job.Topic, DueAt = job.DueAt, Groups = [.. groups] };
     }
 
-    /// <summary>Returns a job's topic and its tombstone, if the job was cancelled before its due time.</summary>
+    /// <summary>
+    /// If a job was cancelled before its due time, returns the job's topic and the tombstone that has replaced the
+    /// job's entry in the schedule. Otherwise returns null.
+    /// </summary>
     public static async Task<(string Topic, FloodMessage Tombstone)?> FindCancelledAsync(Flood flood, MessageId id)
     {
         var text = Encoding.UTF8.GetBytes(id.ToString());

@@ -43,7 +43,10 @@ internal static class InvalidRecords
     public static void Report(Flood flood, MessageUndecodable invalid) =>
         Report(flood, invalid.Message.Topic!, invalid.Message.Origin, invalid.Reason);
 
-    /// <summary>Processes a message of a reserved topic, or reports it if it is malformed.</summary>
+    /// <summary>
+    /// Calls <paramref name="process"/> for a message of an internal <c>$flood.*</c> topic. If that throws
+    /// <see cref="InvalidDataException"/>, the message is reported as invalid, and the exception is not rethrown.
+    /// </summary>
     public static void ProcessOrReport(Flood flood, FloodMessage message, Action process)
     {
         try

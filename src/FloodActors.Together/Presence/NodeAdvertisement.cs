@@ -67,7 +67,10 @@ internal sealed record NodeAdvertisement(
     [JsonPropertyName("about")]
     public JsonElement? About { get; init; }
 
-    /// <summary>The process that wrote a received advertisement; see <see cref="PresenceService.WriterOf"/>.</summary>
+    /// <summary>
+    /// Identifies the process that wrote this advertisement, so that two runs of a node at one address can be told
+    /// apart. The receiving node computes the value with <see cref="PresenceService.WriterOf"/>; it is not serialized.
+    /// </summary>
     [JsonIgnore]
     public ulong Writer { get; init; }
 
@@ -112,8 +115,9 @@ internal readonly record struct GroupMembershipDto(
     public long? PausedSince { get; init; }
 
     /// <summary>
-    /// If the group is a recurring job, the cron expression and time zone that this member's code registers. Null for a
-    /// member of an earlier release. Such a member also ignores an operator's override of the schedule.
+    /// If the group runs a recurring job, the cron expression and time zone that the application's code on this member
+    /// has registered for the job. Null for other groups. Also null if the member runs an earlier release, in which
+    /// case the member ignores any schedule that an operator sets in place of the one in the code.
     /// </summary>
     [JsonPropertyName("jobSchedule")]
     public string? JobSchedule { get; init; }

@@ -15,35 +15,39 @@ internal sealed record RecurringJobStatus(
     public static readonly TimeSpan Grace = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// The latest change of the job's override, which is a schedule that an operator sets in place of the one in the
-    /// code. Null if there has been no change.
+    /// The latest setting or removal of the job's override. An override is a schedule that an operator sets in place of
+    /// the one in the application's code. Null if the job has never had an override.
     /// </summary>
     public JobOverrideDto? Override { get; init; }
 
     /// <summary>
-    /// Tells whether this flood holds the lease in the outbox's database, which lets only one flood run the recurring
-    /// jobs. Null if the application has no such lease.
+    /// Tells whether this flood or another one holds the lease in the outbox's database. If several floods share that
+    /// database, only the lease's holder runs recurring jobs. Null if the application has no outbox with such a lease.
     /// </summary>
     public IOutboxFence? Fence { get; init; }
 
     /// <summary>
-    /// The schedule in the application's code, as opposed to an override. Instances can differ, so this is the schedule
-    /// of the instance that publishes the occurrences or published them last.
+    /// The schedule in the application's code, even if an override replaces it. The application's instances can run
+    /// different code. One of them at a time publishes a message for each due time (occurrence) of the job, and this
+    /// property has the schedule of the instance that does so now or did so last.
     /// </summary>
     public JobDefinitionDto Registered => Schedule.InCode;
 
     /// <summary>
-    /// Whether an override has been set or removed, and the task that publishes the occurrences has not applied that
-    /// yet.
+    /// Whether an operator has set or removed an override, but the instance that publishes the job's occurrences still
+    /// follows the previous schedule.
     /// </summary>
     public bool IsChangePending => Override?.Schedule is { } wanted
         ? Schedule.Definition != wanted : Schedule.Registered is not null;
 
-    /// <summary>The nodes whose members ignore the job's override, because they run an earlier release.</summary>
+    /// <summary>
+    /// The nodes whose members of the job's consumer group ignore the current override, because those nodes run an
+    /// earlier release. Empty if the job has no override.
+    /// </summary>
     public IReadOnlyList<string> UnsupportedMembers => Override?.Schedule is null ? []
         : [.. Group.Members.Where(one => one is { IsSelf: false, JobSchedule: null }).Select(one => one.Node)];
 
-    /// <summary>The next occurrence; null if the job runs only when it is triggered.</summary>
+    /// <summary>The job's next due time; null if the job has no schedule and runs only when it is triggered.</summary>
     public DateTimeOffset? NextRun => Schedule.Definition.IsManual ? null : Schedule.Next;
 
     /// <summary>Whether an attempt has failed, and no run has succeeded or been cancelled since.</summary>
@@ -53,10 +57,10 @@ internal sealed record RecurringJobStatus(
     public bool HasInstances => Group.Members.Count > 0;
 
     /// <summary>
-    /// The time since the first occurrence that no successful run has followed, whether that occurrence's run has
-    /// failed, was skipped or has never started. The time is zero if the job has no instances, is paused, or may be run
-    /// by another flood (see <see cref="Fence"/>). It is also zero during a run, unless the previous attempt has
-    /// failed.
+    /// How long the job has been overdue, measured from the earliest due time after which no run has succeeded or been
+    /// cancelled. It does not matter whether the run for that due time failed, was skipped or never started. The value
+    /// is zero if no instance of the application has the job, if the job is paused, or if another flood may be running
+    /// the job (see <see cref="Fence"/>). It is also zero during a run, unless the previous attempt has failed.
     /// </summary>
     public TimeSpan Overdue =>
         !HasInstances || Group.Pause is not null || Fence is { IsExcluded: true }

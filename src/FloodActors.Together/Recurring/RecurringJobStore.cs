@@ -3,8 +3,9 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Together.Recurring;
 
 /// <summary>
-/// Reads and writes the keyed values of a recurring job: its schedule, its latest run, and an operator's override of
-/// the schedule. The values have no TTL, because a job may run only once a year.
+/// Reads and writes the replicated key-value entries of a recurring job: its schedule, its latest run, and the schedule
+/// that an operator has set in place of the one in the code (the override). The entries have no TTL, because they must
+/// last from one run to the next, and a job may run only once a year.
 /// </summary>
 internal sealed class RecurringJobStore(Flood flood, string job)
 {

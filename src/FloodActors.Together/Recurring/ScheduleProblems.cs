@@ -3,8 +3,9 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Together.Recurring;
 
 /// <summary>
-/// Finds the reasons why a recurring job does not follow its schedule, although no run has failed. The job's members
-/// report them as problems of their group, and the list of jobs shows them too.
+/// Detects two reasons why a recurring job may not run as scheduled although no run has failed: a wrong clock, and
+/// applications that register different schedules. The resulting texts appear among the health problems of the job's
+/// consumer group, and in the list of recurring jobs.
 /// </summary>
 internal static class ScheduleProblems
 {
@@ -14,9 +15,10 @@ internal static class ScheduleProblems
             + "wait.";
 
     /// <summary>
-    /// Finds two applications that register different schedules for one job. Members of the same application are not
-    /// compared, because they differ during every rolling update. Members of earlier releases advertise no schedule,
-    /// and are ignored.
+    /// Returns a description of the problem if two applications register different schedules for one job; otherwise
+    /// null. Group members that belong to the same application are not compared, because their schedules rightly differ
+    /// during a rolling update that changes the schedule. Members of earlier releases do not report their schedule, and
+    /// are ignored.
     /// </summary>
     public static string? FindDisagreement(IEnumerable<(string? Application, string? Schedule)> members)
     {

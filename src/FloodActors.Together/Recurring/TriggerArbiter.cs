@@ -5,31 +5,38 @@ using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Recurring;
 
-/// <summary>Admits a triggered run of a recurring job only while the job has no other unfinished run.</summary>
+/// <summary>
+/// Allows a recurring job to be triggered (run on request, outside its schedule) only while the job has no other
+/// unfinished run.
+/// </summary>
 /// <remarks>
-/// All nodes ask the same member of the job's group, because a node without a member learns of unfinished runs seconds
-/// late. That member only reserves the run. The calling node publishes the run itself, so that message validators see
-/// the caller as the publisher.
+/// One member of the job's consumer group, the arbiter, decides for all nodes. A node cannot reliably decide alone,
+/// because a node without a member of that group learns of unfinished runs seconds late. The arbiter only reserves the
+/// run, which makes it refuse other triggers for a short time. The calling node then publishes the run's message
+/// itself, so that message validators see the caller as the publisher.
 /// </remarks>
 internal sealed class TriggerArbiter
 {
     public const string Query = "$flood.trigger";
 
     /// <summary>
-    /// How long a reservation blocks other triggers if no attempt starts, for example because the caller has failed to
-    /// publish the run. The start of an attempt ends the reservation earlier.
+    /// The longest time for which a reservation blocks other triggers of the job. A reservation normally ends when the
+    /// job's next attempt starts. This limit applies if none starts, for example because the node that asked for the
+    /// reservation has failed to publish the run's message.
     /// </summary>
     private const long ReservationMs = 5_000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    // For each job, the time at which its latest reservation expires, and the job's latest attempt when that
-    // reservation was made. A newer attempt ends the reservation.
+    // The latest reservation of each job, by job name. LastAttempt is the job's most recent attempt at the time of the
+    // reservation. The reservation holds until EndsAtMs, or until the job's most recent attempt differs from that one.
     private readonly Dictionary<string, (JobRunDto? LastAttempt, long EndsAtMs)> _reservations = [];
 
     /// <summary>
-    /// Asks the job's arbiter, which is its member on the longest-running node, to reserve a run. If the arbiter does
-    /// not answer, this node decides from what it knows.
+    /// Asks the job's arbiter to reserve a run, and returns whether the caller may publish that run. The arbiter is the
+    /// member of the job's group whose node has been running longest. If the arbiter does not answer, this node's own
+    /// member decides. If this node has no member either, the run is allowed if the group's status shows no unfinished
+    /// message.
     /// </summary>
     public static async Task<bool> TryReserveAsync(
         Flood flood, RecurringJobStatus job, CancellationToken cancellation)
@@ -48,15 +55,19 @@ internal sealed class TriggerArbiter
         return answer.IsReserved ?? job.Group.Lag == 0;
     }
 
-    /// <summary>Reserves a run if this node's member of the job knows of no unfinished run.</summary>
+    /// <summary>
+    /// Answers a request for a reservation. The request is granted if this node's member of the job's consumer group
+    /// knows of no unfinished run, and no earlier reservation still holds.
+    /// </summary>
     public static async Task<TriggerAnswer> AnswerAsync(
         Flood flood, TriggerQuestion question, CancellationToken cancellation = default)
     {
         var id = GroupDefinition.IdOf(RecurringJobStore.TopicOf(question.Job), question.Job);
         if (GroupRegistry.Find(flood, id) is not { Status.State: not GroupState.Stopped } member) return new();
         var (_, lastRun, _) = await new RecurringJobStore(flood, question.Job).ReadAsync().ConfigureAwait(false);
-        // A run is recorded as succeeded just before the group finishes the run's message. Do not count that message as
-        // an unfinished run, because a caller who has seen the success may trigger the next run at once.
+        // A run's success is stored just before the group marks the run's message as finished, so for a moment that
+        // message still counts in the group's lag. Allow a lag of 1 in that moment, because a caller who has seen the
+        // success may trigger the next run at once.
         var isEnding = lastRun is { Result: JobRunDto.Success, Id: { } last }
             && member.DescribeJob(last)?.State is JobState.Waiting or JobState.Running or JobState.Retrying;
         var status = await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
@@ -68,8 +79,9 @@ internal sealed class TriggerArbiter
     {
         lock (_reservations)
         {
-            // Clear the message id before attempts are compared. The id is stored as a list, which record equality
-            // compares by reference, so equal attempts would differ. The due time still identifies the run.
+            // Set JobRunDto.Message (the id of the run's message) to null before two attempts are compared. That
+            // property is a list, which record equality compares by reference, so two reads of one attempt would
+            // otherwise differ. The attempt's DueAt still identifies the run.
             var (now, last) = (Environment.TickCount64, lastRun is null ? null : lastRun with { Message = null });
             if (_reservations.TryGetValue(job, out var held) && held.LastAttempt == last && now < held.EndsAtMs)
                 return false;

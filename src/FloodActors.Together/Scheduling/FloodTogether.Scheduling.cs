@@ -67,9 +67,9 @@ public static partial class FloodTogether
     }
 
     /// <summary>
-    /// Applies a change to the scheduled messages, and throws unless the change reaches the <paramref name="required"/>
-    /// durability. If that argument is null, the change must reach this node's disk. A node without a store skips the
-    /// durability check.
+    /// Adds, replaces or cancels a scheduled message, and throws unless that change reaches the
+    /// <paramref name="required"/> durability. If that argument is null, the method also waits briefly for a peer's
+    /// store, but throws only if this node's disk lacks the change. A node without a store skips the durability check.
     /// </summary>
     internal static async Task ApplyScheduleChangeAsync(
         Flood flood, string topic, ScheduleChange change, Saved? required, CancellationToken cancellation)

@@ -99,17 +99,19 @@ internal sealed class MessageScheduler : IMessageScheduler
     }
 
     /// <summary>
-    /// Returns the due messages that this node may publish. A message from an outbox is delayed instead while another
-    /// flood may hold the lease in the outbox's database, which lets only one flood handle that outbox's work. The
-    /// message is removed if its outbox row has been deleted.
+    /// Filters a batch of due messages, and returns those that this node may publish now. Only messages that came from
+    /// an outbox table are restricted. If several floods share the outbox's database, only the flood that holds a lease
+    /// in that database may handle them. Such a message therefore stays scheduled while another flood may hold the
+    /// lease. It is removed without being published if its outbox row has been deleted, because its work was then
+    /// finished or cancelled.
     /// </summary>
     private async Task<List<ScheduledMessage>> RemoveFencedAsync(List<ScheduledMessage> batch)
     {
         var fences = OutboxFences.Of(_flood);
         if (fences.IsEmpty) return batch;
         var verdicts = new Dictionary<ScheduledMessage, FenceVerdict>();
-        // Check the messages in the order of their outbox row ids. The check reads a range of rows with each query, so
-        // this order needs fewer queries.
+        // CheckAsync looks up whether a message's outbox row still exists, and reads a range of row ids with each
+        // database query. Check the messages in the order of their row ids, so that one query serves many messages.
         foreach (var message in batch.OrderBy(one => one.KeptRow?.Row.Id))
             verdicts[message] = await fences.CheckAsync(message.KeptRow, delivery: null).ConfigureAwait(false);
         var judged = batch.ToLookup(message => verdicts[message]);

@@ -7,15 +7,16 @@ namespace FloodActors.Actors;
 internal static class ProcessMemory
 {
     /// <summary>
-    /// A node keeps recent messages in memory for peers that reconnect. It evicts them early to keep this share of the
-    /// heap limit free for the garbage collector.
+    /// The percentage of the heap limit that is kept free for the garbage collector (the reserve). A node caches recent
+    /// messages in memory for peers that reconnect, and evicts those messages early if less than the reserve is free.
     /// </summary>
     private const int ReservePercent = 30;
 
     /// <summary>
-    /// Raises the reserve under server GC, but not beyond <see cref="MaxServerReserveBytes"/>. Server GC
-    /// needs more: with limits of 96 to 288 MiB, .NET 10 was measured to throw <see cref="OutOfMemoryException"/> for
-    /// small objects while a third of the heap was free.
+    /// The percentage of the heap limit that is kept free under server GC, up to <see cref="MaxServerReserveBytes"/>.
+    /// <see cref="ReservePercent"/> still applies if it gives more bytes. Server GC needs the larger reserve: with heap
+    /// limits of 96 to 288 MiB, .NET 10 was measured to throw <see cref="OutOfMemoryException"/> for small objects
+    /// while a third of the heap was free.
     /// </summary>
     private const int ServerReservePercent = 45;
 

@@ -47,7 +47,10 @@ public sealed partial class Flood
         return [.. results.TakeWhile(result => !IsThrottled(result))];
     }
 
-    /// <summary>Returns the id that a message from <see cref="Defer"/> has on every node.</summary>
+    /// <summary>
+    /// Returns the id that a message encoded by <see cref="Defer"/> gets when it is appended. The id is a hash of the
+    /// encoded message, so it is the same whichever node appends the message.
+    /// </summary>
     internal MessageId IdOfDeferred(PayloadKind kind, byte[] header, byte[] body) =>
         _shared.Codec.ContentId(kind, body, header);
 

@@ -3,21 +3,25 @@ using FloodActors.Nodes;
 
 namespace FloodActors;
 
-/// <content>Appends and schedules the messages of jobs, whose callers know them only by their message ids.</content>
+/// <content>
+/// Appends and schedules jobs. A job is a message, and the application later refers to the job by that message's id.
+/// </content>
 public sealed partial class Flood
 {
     /// <summary>
-    /// Appends a job, and waits for <see cref="Node.JobDurability"/>. The caller must have checked that the flood has
-    /// <c>flood.message-id = content</c>, because a repeated append would otherwise create a second job.
+    /// Appends a job's message, and waits until this node's store has it. If a peer with a store is linked, the method
+    /// also waits briefly for that peer's store (see <see cref="Node.JobDurability"/>). The caller must have checked
+    /// that the flood has <c>flood.message-id = content</c>. This method may append the message twice, and only an id
+    /// that is a hash of the content makes the second append a duplicate instead of a second job.
     /// </summary>
     /// <exception cref="FloodRejectedException">The message was rejected.</exception>
     /// <exception cref="FloodDurabilityException">This node's store has not confirmed the message.</exception>
     internal async Task<MessageId> AppendJobAsync(string topic, PreparedAppend append, CancellationToken cancellation)
     {
         var appended = await AppendAsync(Until(Node.JobDurability), cancellation).OrThrow().ConfigureAwait(false);
-        // JobDurability has a short timeout, which is meant for the wait for a peer's store. If the local disk has not
-        // confirmed the message in that time, append the message again. The repeat is deduplicated, so it only waits
-        // for the disk, with the usual timeout.
+        // The append above has a short timeout, so that a frozen peer cannot delay the caller for long. A slow local
+        // disk can miss that timeout too. In that case append the message again: the node recognizes the duplicate,
+        // stores nothing new, and waits for the local disk alone with the normal timeout.
         if (!appended.IsOnDisk)
             appended = await EnqueueAsync(Traced(Until(Saved.OnDisk))).WaitAsync(cancellation).OrThrow()
                 .ConfigureAwait(false);
@@ -28,10 +32,15 @@ public sealed partial class Flood
     }
 
     /// <summary>
-    /// Traces a publish, and returns a job's message id and the change that adds the job to the schedule. Other
-    /// scheduled messages derive their nonce, and thus their message id, from their id in the schedule. A job does the
-    /// reverse: it keeps its random nonce, and its id in the schedule is the text of its message id.
+    /// Prepares a job for publishing at a later time, and records the trace span of the publish now. Returns the job's
+    /// message id, and the change that the caller must apply to add the job to the scheduled messages.
     /// </summary>
+    /// <remarks>
+    /// Every scheduled message has a text id under which it is scheduled, and a message id, which is a hash that covers
+    /// a nonce in the body. For other scheduled messages, the nonce is derived from the text id and the due time. A job
+    /// keeps its random nonce, and uses its message id as the text id, so the message id alone identifies the job both
+    /// before and after it is published.
+    /// </remarks>
     internal async Task<(MessageId Id, ScheduleChange Change)> IssueJobScheduleAsync(
         string topic, PreparedAppend append, DateTimeOffset dueAt)
     {
@@ -43,7 +52,10 @@ public sealed partial class Flood
         return (message.ContentId, change);
     }
 
-    /// <summary>Finds a job in this node's copy of the schedule in constant time, or returns null.</summary>
+    /// <summary>
+    /// Returns the topic and due time of a job that is among this node's scheduled messages; otherwise null. The lookup
+    /// takes constant time.
+    /// </summary>
     internal Task<(string Topic, DateTimeOffset DueAt)?> FindScheduledJobAsync(MessageId id) =>
         Invoke<(string, DateTimeOffset)?>(
             node => node.State.Keys.Schedule.FindJob(id) is { } job ? (job.Topic, job.DueAt) : null);

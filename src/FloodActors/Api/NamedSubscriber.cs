@@ -26,14 +26,14 @@ public sealed record NamedSubscriber(string Name, string? Topic, bool IsPresent,
     public TimeSpan Running { get; init; }
 
     /// <summary>
-    /// The last error for the current message; null if it has not failed. The text can quote an inner exception, so
-    /// show it only to operators.
+    /// The latest error for the message that the subscription is handling; null if no attempt at that message has
+    /// failed. The text can quote an inner exception's message, which can hold a secret, so show it only to operators.
     /// </summary>
     public string? Trouble { get; init; }
 
     /// <summary>
-    /// The <see cref="Trouble"/> for health checks. It names an inner exception's type instead of quoting the
-    /// exception's message, which can hold a secret.
+    /// A version of <see cref="Trouble"/> that is safe for health checks, whose output is often public. It names an
+    /// inner exception's type instead of quoting that exception's message, which can hold a secret.
     /// </summary>
     internal string? TroubleForHealthChecks { get; init; }
 

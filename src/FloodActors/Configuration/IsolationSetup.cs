@@ -19,8 +19,9 @@ internal sealed class IsolationSetup(TimeProvider? clock, HashSet<string> floods
     public TimeProvider? Clock { get; } = clock == TimeProvider.System ? null : clock;
 
     /// <summary>
-    /// Whether an isolated node uses its configured store instead of a temporary one. The library's tests set this
-    /// property so that a node with a fake clock keeps its data across a restart.
+    /// Whether <see cref="Isolate"/> leaves the configured store in place instead of substituting a temporary one. The
+    /// library's own tests set this property when they need both the fake <see cref="Clock"/>, which only this setup
+    /// provides, and a node whose data survives a restart of that node.
     /// </summary>
     public bool KeepsStore { get; init; }
 

@@ -3,10 +3,12 @@ using Akka.Actor.Setup;
 
 namespace FloodActors;
 
-/// <summary>Lets a host give a temporary store to a flood that has no configured path.</summary>
+/// <summary>
+/// Lets the hosting code give a store in a temporary folder to a flood that has no configured store path.
+/// </summary>
 /// <param name="isOnlyCache">
-/// Given a flood's name, returns whether that flood can afford to lose its store, because its outbox keeps the
-/// unfinished work in a database.
+/// Given the actor system and a flood's name, returns whether that flood may have a temporary store. That is the case
+/// if the flood's outbox keeps all unfinished work in a database, so that losing the store loses none of that work.
 /// </param>
 internal sealed class TemporaryStoreSetup(Func<ActorSystem, string, bool> isOnlyCache) : Setup
 {

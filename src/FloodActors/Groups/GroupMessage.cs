@@ -93,7 +93,8 @@ internal sealed record ViewAck(ViewId View, string Rule, PartitionSet InFlight, 
 }
 
 /// <summary>
-/// Reports that messages are finished, or that retry requests have been carried out.
+/// Reports that the group has finished messages, or has carried out requests to retry dead letters. <c>Ids</c> can hold
+/// both kinds of id, because each <see cref="RetryRequest"/> has an id of its own.
 /// </summary>
 internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessage
 {
@@ -101,27 +102,32 @@ internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessag
     public IReadOnlyList<MessageId> ContentIds { get; init; } = [];
 
     /// <summary>
-    /// How each message ended, by its id. The dictionary is empty in a record from an earlier release. It also has no
-    /// entry for a message whose completion is only being reported again.
+    /// How each message ended, by its id. The dictionary is empty if an earlier release wrote the record. It also has
+    /// no entry for a message that was finished before, and that this record only reports as finished once more.
     /// </summary>
     public IReadOnlyDictionary<MessageId, MessageOutcome> Outcomes { get; init; } =
         ReadOnlyDictionary<MessageId, MessageOutcome>.Empty;
 }
 
 /// <summary>
-/// Requests that no further attempt of a message starts, and that a running handler call stops. The member that runs or
-/// owns the message then marks it as finished. Any node may write the request.
+/// Requests the cancellation of a message: no further attempt may start, and a running handler call is asked to stop.
+/// The group member that is running the message, or else the member that owns its partition, then marks the message as
+/// finished. Any node may write the request, even a node without a member of the group.
 /// </summary>
 internal sealed record CancellationRequested(MessageId Id) : GroupMessage;
 
 /// <summary>
-/// Reports that a handler keeps running on the member that wrote this record, although the handler's message is
-/// cancelled. The next message with the same ordering key may start. The other members let that member record the
-/// message's outcome for as long as they can reach that member.
+/// Reports that a handler call has not stopped although its message was cancelled. The call is running on the member
+/// that wrote this record. The group stops waiting for the call, so the next message with the same ordering key may
+/// start. While the writing member is reachable, no other member records an outcome for the cancelled message, because
+/// that outcome depends on how the call ends.
 /// </summary>
 internal sealed record CancellationIgnored(MessageId Id) : GroupMessage;
 
-/// <summary>Ends the current delay of a message that waits for its next attempt. Any node may write it.</summary>
+/// <summary>
+/// Ends the retry delay of a message, so that its next attempt is due at once. Any node may write this record, even a
+/// node without a member of the group.
+/// </summary>
 internal sealed record DelayEnded(MessageId Id) : GroupMessage;
 
 /// <summary>Moves a message to the dead-letter queue.</summary>
@@ -134,7 +140,9 @@ internal sealed record WorkDeadLettered(
     MessageId Id, string Reason, int Attempts, IReadOnlyList<MessageId> Requests, bool IsSuspected = false)
     : GroupMessage
 {
-    /// <summary>The duration of the last attempt; null if there was none, and in earlier releases.</summary>
+    /// <summary>
+    /// The duration of the last attempt; null if no attempt was made, or if an earlier release wrote the record.
+    /// </summary>
     public long? DurationMs { get; init; }
 }
 
@@ -203,8 +211,9 @@ internal readonly record struct AttemptRecord(
     public string? Error { get; init; }
 
     /// <summary>
-    /// A fuller text that the job's history shows instead of <see cref="Error"/>; null if there is none. The text gives
-    /// the innermost exception, or the reason for a requested retry that counts as an attempt.
+    /// A fuller description of the failure, which the job's history shows instead of <see cref="Error"/>; null if there
+    /// is none. It includes the innermost exception. If the handler itself has asked for a retry and that call counts
+    /// as an attempt, this text holds the reason for the retry.
     /// </summary>
     [JsonPropertyName("detail")]
     public string? Detail { get; init; }

@@ -192,8 +192,9 @@ internal static class GroupMessageCodec
         {
             Completed = ids,
             CompletedContentIds = done.ContentIds.Count > 0 ? ConsumerGroupKeyFormat.PackIds(done.ContentIds) : null,
-            // Encode(done.Ids) reorders the ids by grouping them by origin. Outcomes are matched to ids by position, so
-            // list them in the order in which the ids will be decoded.
+            // The record pairs outcomes with ids by position. Encode(done.Ids) changes the order of the ids, because it
+            // groups those with the same MessageId.High. Therefore decode the ids again, and list the outcomes in the
+            // order in which a reader will get the ids.
             Outcomes = done.Outcomes.Count == 0 ? null
                 : [.. Decode(ids).Concat(done.ContentIds).Select(id => done.Outcomes.GetValueOrDefault(id).Pack())],
         };
@@ -203,8 +204,8 @@ internal static class GroupMessageCodec
     {
         var contentIds = ConsumerGroupKeyFormat.UnpackIds(record.CompletedContentIds ?? []);
         var done = new WorkCompleted(ids) { ContentIds = contentIds };
-        // Ignore the outcomes unless there are exactly as many as ids. Outcomes are only for display, so a mismatch
-        // must not invalidate the completions.
+        // Outcomes are paired with ids by position, so ignore all outcomes if the two counts differ. Outcomes are only
+        // for display, so the record stays valid in that case, and its messages still count as finished.
         if (record.Outcomes is not { } packed || packed.Length != ids.Length + contentIds.Length) return done;
         var outcomes = new Dictionary<MessageId, MessageOutcome>(ids.Length);
         for (var i = 0; i < packed.Length; i++)

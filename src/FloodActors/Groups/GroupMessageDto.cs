@@ -57,7 +57,8 @@ internal sealed record GroupMessageDto(
     public byte[]? CompletedContentIds { get; init; }
 
     /// <summary>
-    /// A packed <see cref="MessageOutcome"/>, or 0, for each id of <see cref="Completed"/> and then for each of
+    /// How each finished message ended, as a number from <see cref="MessageOutcome.Pack"/>; 0 means no outcome. The
+    /// array has one entry for each id in <see cref="Completed"/>, followed by one entry for each id in
     /// <see cref="CompletedContentIds"/>.
     /// </summary>
     [JsonPropertyName("outcomes")]
@@ -118,7 +119,9 @@ internal sealed record ViewAckDto(
     public IReadOnlyList<ulong>? Keys { get; init; }
 }
 
-/// <summary>The two halves of a <see cref="MessageId"/>.</summary>
+/// <summary>
+/// The JSON form of a <see cref="MessageId"/>. <c>Origin</c> is its high 64 bits, and <c>Number</c> its low 64 bits.
+/// </summary>
 internal sealed record MessageIdDto(
     [property: JsonPropertyName("origin")] ulong Origin, [property: JsonPropertyName("number")] ulong Number)
 {

@@ -245,8 +245,9 @@ internal sealed record PostponedDto(
     public int Rank { get; init; }
 
     /// <summary>
-    /// Whether a <see cref="CancellationRequested"/> record exists for the postponed message. This replicated value
-    /// repeats the request, because the value remains after retention has deleted that record from the log.
+    /// Whether the cancellation of the postponed message has been requested. The request is a
+    /// <see cref="CancellationRequested"/> record in the log, which retention can delete while this stored copy of the
+    /// message remains. The flag keeps a member that finds only the copy from running the cancelled message.
     /// </summary>
     [JsonPropertyName("cancel"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsCancellationRequested { get; init; }

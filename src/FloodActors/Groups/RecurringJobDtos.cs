@@ -6,7 +6,9 @@ namespace FloodActors.Together.Groups;
 internal sealed record JobDefinitionDto(
     [property: JsonPropertyName("cron")] string Cron, [property: JsonPropertyName("timeZone")] string TimeZone)
 {
-    /// <summary>The expression of a job that runs only when it is triggered.</summary>
+    /// <summary>
+    /// The value of <see cref="Cron"/> for a job that has no schedule, and runs only when it is triggered.
+    /// </summary>
     public const string Manual = "@manual";
 
     [JsonIgnore]
@@ -16,11 +18,13 @@ internal sealed record JobDefinitionDto(
 }
 
 /// <summary>
-/// The latest change of a recurring job's override, which is a schedule that an operator sets in place of the one in
-/// the code. Any node may write this value.
+/// Records the latest setting or removal of a recurring job's override. An override is a schedule that an operator sets
+/// in place of the one in the application's code. Any node may write this value.
 /// </summary>
-/// <param name="Since">The time of the change, by the clock of the node that made it.</param>
-/// <param name="Schedule">Replaces the schedule in the code. Null once the job has returned to that schedule.</param>
+/// <param name="Since">When the override was set or removed, by the clock of the node that did so.</param>
+/// <param name="Schedule">
+/// The override; null if it has been removed, so that the schedule in the code applies again.
+/// </param>
 internal sealed record JobOverrideDto(
     [property: JsonPropertyName("since")] DateTimeOffset Since,
     [property: JsonPropertyName("schedule")] JobDefinitionDto? Schedule = null);
@@ -43,21 +47,25 @@ internal sealed record JobScheduleDto(
     public DateTimeOffset? OwedSince { get; init; }
 
     /// <summary>
-    /// The schedule in the code of the instance that publishes the occurrences. The property is set only while an
-    /// override replaces that schedule; <see cref="Cron"/> and <see cref="TimeZone"/> then hold the override.
+    /// The schedule that the application's code registers, on the instance that publishes the job's occurrences (a
+    /// message for each due time). Null unless an operator has overridden that schedule. During an override,
+    /// <see cref="Cron"/> and <see cref="TimeZone"/> hold the operator's schedule.
     /// </summary>
     [JsonPropertyName("registered")]
     public JobDefinitionDto? Registered { get; init; }
 
     /// <summary>
-    /// The <see cref="JobOverrideDto.Since"/> of the latest change of the override that has been applied by the task
-    /// that publishes the occurrences.
+    /// Identifies the latest setting or removal of an override that this schedule reflects, by that change's
+    /// <see cref="JobOverrideDto.Since"/>. The task that publishes the job's occurrences compares the two times to find
+    /// out whether it has a newer change to apply.
     /// </summary>
     [JsonPropertyName("overriddenAt")]
     public DateTimeOffset? OverriddenAt { get; init; }
 
     /// <summary>
-    /// Whether occurrences are being omitted, because the publishing instance's clock is behind <see cref="Last"/>.
+    /// Whether the job is omitting occurrences because <see cref="Last"/> lies in the future by the clock of the
+    /// instance that publishes them. That happens after a clock that was ahead has run the job. No occurrence up to
+    /// <see cref="Last"/> is published again, so the job waits until the clock has passed that time.
     /// </summary>
     [JsonPropertyName("waitsForClock"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool WaitsForClock { get; init; }
@@ -66,8 +74,8 @@ internal sealed record JobScheduleDto(
     public JobDefinitionDto Definition => new(Cron, TimeZone);
 
     /// <summary>
-    /// The schedule in the code of the instance that publishes the occurrences, whether or not an override replaces
-    /// that schedule.
+    /// The schedule that the application's code registers, on the instance that publishes the job's occurrences. Unlike
+    /// <see cref="Registered"/>, this property also has a value when no operator has overridden that schedule.
     /// </summary>
     [JsonIgnore]
     public JobDefinitionDto InCode => Registered ?? Definition;
@@ -102,8 +110,9 @@ internal sealed record JobRunDto(
     public string? Error { get; init; }
 
     /// <summary>
-    /// The due time of the latest occurrence whose run has succeeded or was cancelled. No occurrence up to this time
-    /// counts as overdue. <see cref="DueAt"/> can be earlier, if an operator has retried a dead-lettered run.
+    /// The latest due time for which a run has succeeded or was cancelled. The job does not count as overdue for any
+    /// due time up to this one. The value is stored apart from <see cref="DueAt"/>, because the latest attempt can be
+    /// for an earlier due time, if an operator has retried an old dead-lettered run.
     /// </summary>
     [JsonPropertyName("succeeded")]
     public DateTimeOffset? Succeeded { get; init; }

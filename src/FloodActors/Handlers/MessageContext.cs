@@ -54,8 +54,9 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDeliver
     public long FencingToken { get; init; }
 
     /// <summary>
-    /// Signals that the handler should stop: it has timed out, this consumer no longer owns the message, the job has
-    /// been cancelled, or the shutdown deadline has passed. The token is valid only until the handler's task completes.
+    /// Signals that the handler should stop, for one of four reasons: the handler has timed out, the message has been
+    /// reassigned to another consumer, the message has been cancelled as a job, or the shutdown deadline has passed.
+    /// The token is valid only until the handler's task completes.
     /// </summary>
     public CancellationToken Cancellation { get; init; }
 

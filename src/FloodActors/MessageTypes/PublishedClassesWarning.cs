@@ -6,10 +6,14 @@ using Akka.Event;
 namespace FloodActors.Topics;
 
 /// <summary>
-/// Warns once for each topic that receives two unrelated message classes, unless a base type lists both with
-/// <c>[JsonDerivedType]</c>. The methods are thread-safe. They take no lock once a topic's message class is known,
-/// because some applications create a topic object for every message.
+/// Warns once for each topic to which two message classes are published of which neither derives from the other. Such
+/// messages do not record their type, so a handler would read both as its own class. Classes that a base type lists
+/// with <c>[JsonDerivedType]</c> do record their type, and are not checked.
 /// </summary>
+/// <remarks>
+/// The methods are thread-safe. They take no lock once a topic's message class is known. Each topic object calls
+/// <see cref="Check"/> on its first publish, and some applications create a new topic object for every message.
+/// </remarks>
 internal sealed class PublishedClassesWarning
 {
     /// <summary>Only the first topics are checked, because an application may create topics without end.</summary>
@@ -43,8 +47,9 @@ internal sealed class PublishedClassesWarning
         && !type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
 
     /// <summary>
-    /// Records that a message class is published to a topic. If that needs a warning, the method returns the unrelated
-    /// class that the topic has received before.
+    /// Records that a message class is published to a topic. If an unrelated class has been published to that topic
+    /// before, the method returns that earlier class, so that the caller can warn. Otherwise it returns null, as it
+    /// also does once the topic has had its warning.
     /// </summary>
     private Type? Add(string topic, Type type)
     {

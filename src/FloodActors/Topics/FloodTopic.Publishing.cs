@@ -88,13 +88,14 @@ public sealed partial class FloodTopic<T>
     }
 
     /// <summary>
-    /// Notes the class of a value that is sent without its type's name, for the warning about unrelated classes in one
-    /// topic. The caller skips keyed values, such as the entries of a map.
+    /// Passes the value's class to <see cref="PublishedClassesWarning"/>, which warns if unrelated classes are
+    /// published to one topic. The method is called only for a message that does not record its type's name and has no
+    /// key. Keyed values, such as the entries of a map, are not checked.
     /// </summary>
     private void CheckClass(T value)
     {
-        // A value is serialized with the members of its declared type T, so T is the class to check. Only if T is
-        // object does the value's runtime type count.
+        // The serializer writes the properties of the declared type T, even for a value of a derived class, so T is the
+        // class to check. The exception is T = object, for which the serializer uses the value's runtime type.
         var type = typeof(T) == typeof(object) ? value!.GetType() : typeof(T);
         if (type == _checkedClass) return;
         _checkedClass = type;

@@ -71,8 +71,8 @@ internal static class FloodAskExtensions
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var answer = actor.Ask<T>(question, Timeout.InfiniteTimeSpan, waiting.Token);
-        // The actor can still answer for a moment after the flood has ended, but the call must fail then. WhenAny
-        // returns its first argument if both tasks are complete, so the flood's completion is listed first.
+        // AskAsync must throw once the flood has ended, even though the actor can still answer for a moment after that.
+        // If both tasks are already complete, WhenAny returns its first argument, so flood.Completion comes first.
         if (await Task.WhenAny(flood.Completion, answer).ConfigureAwait(false) == answer)
             return await answer.ConfigureAwait(false);
         await waiting.CancelAsync().ConfigureAwait(false);
