@@ -109,7 +109,8 @@ internal sealed class RowKeeper : IDisposable
     /// <param name="isLast">
     /// Whether this is the last sweep before the lease is released. Other sweeps treat no message as finished while the
     /// application or a consumer group is starting, because a group that needs the message may not exist yet. The last
-    /// sweep cannot wait, and applies that rule only to topics without any group.
+    /// sweep cannot wait for that start, and the next holder would repeat any finished work that it left. It therefore
+    /// relies on the groups that are known by then, and leaves only the rows of topics that have no group yet.
     /// </param>
     /// <param name="cancellation">Cancels the sweep.</param>
     public async Task<KeptRowReport> SweepAsync(OutboxTable table, bool isLast, CancellationToken cancellation)

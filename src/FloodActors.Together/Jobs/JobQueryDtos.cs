@@ -8,10 +8,13 @@ namespace FloodActors.Together.Jobs;
 /// <summary>Asks another node for the state of a job's message.</summary>
 /// <param name="Id">The message's id, as text.</param>
 /// <param name="Topic">
-/// The message's topic; null if the asking node does not know it. With null, a consumer group member reports only if it
-/// has the message and has not finished it.
+/// The message's topic; null if the asking node does not know it. Without the topic, a consumer group member can tell
+/// that the message belongs to its group only while it holds the unfinished message, and reports only in that case.
 /// </param>
-/// <param name="MaxBytes">The size limit of the answer, if that answer is a <see cref="JobLookup"/>.</param>
+/// <param name="MaxBytes">
+/// The size limit of the answer when a store is asked for a <see cref="JobLookup"/>. A question to the group members
+/// does not use it.
+/// </param>
 internal sealed record JobQuestion(
     [property: JsonPropertyName("id")] string Id, [property: JsonPropertyName("topic")] string? Topic = null,
     [property: JsonPropertyName("maxBytes")] int MaxBytes = 0)

@@ -69,7 +69,9 @@ internal sealed class ScheduledMessage
     /// <summary>Why this node rejected its last attempt to publish the message, or null.</summary>
     public string? Error { get; set; }
 
-    /// <summary>The monotonic time of the next attempt; null until an attempt on this node has failed.</summary>
+    /// <summary>
+    /// The monotonic time of the next attempt; null until an attempt on this node has failed or has been withheld.
+    /// </summary>
     public long? RetryAt { get; set; }
 
     /// <summary>How often this node has published the message without learning that it may be removed.</summary>

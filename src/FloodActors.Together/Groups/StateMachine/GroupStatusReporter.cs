@@ -277,9 +277,9 @@ internal sealed class GroupStatusReporter(
         public bool RepeatsWarning { get; init; }
 
         /// <summary>
-        /// Whether this problem is a symptom of a failing handler, such as paused delivery or a member on standby. One
-        /// such symptom often ends only because another replaces it. Logging "Resolved" would then mislead, so the end
-        /// of a symptom is not logged until the handler's failures on this member are resolved.
+        /// Whether this problem is a symptom of a failing handler, as when the member pauses its delivery or leaves its
+        /// work to other members. One such symptom often ends only because another replaces it. Logging "Resolved"
+        /// would then mislead, so no end is logged for a symptom that ends while this member's handler still fails.
         /// </summary>
         public bool IsAboutFailures { get; init; }
 
