@@ -16,8 +16,8 @@ public class FloodOutboxState
     public string Name { get; set; } = "";
 
     /// <summary>
-    /// A number that every write changes. An update succeeds only if the row still has the version that the writer has
-    /// read.
+    /// A random number, which every write replaces. An update succeeds only if the row still has the version that the
+    /// writer has read.
     /// </summary>
     public long Version { get; set; }
 

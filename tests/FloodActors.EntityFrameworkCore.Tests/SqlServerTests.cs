@@ -53,9 +53,8 @@ public sealed class SqlServerTests : OutboxTest
         await MatchesAsync(@"COUNT_BIG.*MIN\(.* GROUP BY \[\w+\].\[Key\]$", table.MeasureAsync(false, default));
         await MatchesAsync(@"^SELECT .* FROM \[FloodOutboxIdentity\]", table.GetIdentityAsync(default));
 
-        table.Token = FencingToken.Create();
-        const string Fenced =
-            @"\) AND \(SELECT \[Version\] FROM \[FloodOutboxState\] WHERE \[Name\] = @\w+\) BETWEEN @\w+ AND @\w+$";
+        table.Token = new FencingToken(1);
+        const string Fenced = @"\) AND \(SELECT \[Version\] FROM \[FloodOutboxState\] WHERE \[Name\] = @\w+\) = @\w+$";
         await MatchesAsync(Fenced, table.DeleteAsync(batch, default));
         await MatchesAsync(Fenced, table.KeepAsync(batch, 1, "error", default));
         await MatchesAsync(

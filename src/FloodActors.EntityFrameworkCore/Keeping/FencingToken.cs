@@ -1,24 +1,31 @@
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Lets the database reject the writes of an instance that has lost the <see cref="OutboxLease"/>, which allows only
-/// one flood to handle the outbox's work. Acquiring the lease writes a random <see cref="FirstVersion"/> to the lease's
-/// row, and each renewal adds one. Each SQL statement with which the holder updates or deletes outbox rows requires the
-/// lease's version to lie between <see cref="FirstVersion"/> and <see cref="LastVersion"/>. The next holder writes
-/// another random version, almost certainly outside that range. A former holder that resumes after a long pause
-/// therefore changes no rows.
+/// Lets the database refuse the writes of an instance that has lost the <see cref="OutboxLease"/>, which allows only
+/// one flood to handle the outbox's work. Each new holder of the lease gives one row of <see cref="FloodOutboxState"/>
+/// a new version. The holder's updates and deletions of outbox rows apply only while that row still has this version,
+/// so a former holder that resumes after a freeze changes nothing.
 /// </summary>
-/// <param name="FirstVersion">
-/// The version that this instance writes to the lease's row when it acquires the lease.
-/// </param>
-internal sealed record FencingToken(long FirstVersion)
+/// <remarks>
+/// The token has a row of its own because MySQL locks the rows that a statement's condition reads. If the condition
+/// read the lease's row, a statement that waits for a locked outbox row would block the lease's renewal.
+/// </remarks>
+/// <param name="Version">The version that this holder has written.</param>
+internal sealed record FencingToken(long Version)
 {
-    /// <summary>
-    /// The number of renewals that a token's range of versions allows. At one renewal every 2 s, that lasts 272 years.
-    /// </summary>
-    private const long MaxRenewals = uint.MaxValue;
+    public const string RowName = "fencing token";
 
-    public long LastVersion => FirstVersion + MaxRenewals;
+    /// <summary>Returns the latest holder's token, or null if the table has none.</summary>
+    public static async Task<FencingToken?> ReadAsync(OutboxStateTable state, CancellationToken cancellation) =>
+        (await state.ReadAsync(RowName, OutboxStateJson.Default.LeaseHolder, cancellation).ConfigureAwait(false))
+            .Version is { } version ? new(version) : null;
 
-    public static FencingToken Create() => new(Random.Shared.NextInt64(long.MaxValue - MaxRenewals));
+    /// <summary>Returns a new token, or null if another instance has already replaced the previous one.</summary>
+    public static async Task<FencingToken?> TryReplaceAsync(
+        OutboxStateTable state, FencingToken? previous, LeaseHolder holder, CancellationToken cancellation) =>
+        await state.TryWriteAsync(RowName, previous?.Version, holder, OutboxStateJson.Default.LeaseHolder, cancellation)
+            .ConfigureAwait(false) is { } version ? new(version) : null;
 }
+
+/// <summary>The database has refused a statement, because its <see cref="FencingToken"/> has been replaced.</summary>
+internal sealed class LeaseLostException() : Exception("This instance no longer holds the lease.");

@@ -10,7 +10,7 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTiming timing, string name, ILogger logger)
 {
-    public const string RowName = "lease";
+    private const string RowName = "lease";
 
     private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
@@ -53,13 +53,16 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         _isContending = true;
         try
         {
-            var token = FencingToken.Create();
-            var holder = await AcquireAsync(token, cancellation).ConfigureAwait(false);
+            var (holder, token) = await AcquireAsync(cancellation).ConfigureAwait(false);
             try
             {
                 await TaskGroup.RunAsync(
                     [term => work(holder, token, term), term => RenewAsync(holder, term)], cancellation)
                     .ConfigureAwait(false);
+            }
+            catch (LeaseLostException)
+            {
+                logger.LeaseLost(name);
             }
             finally
             {
@@ -72,7 +75,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         }
     }
 
-    private async Task<LeaseHolder> AcquireAsync(FencingToken token, CancellationToken cancellation)
+    private async Task<(LeaseHolder Holder, FencingToken Token)> AcquireAsync(CancellationToken cancellation)
     {
         var incarnation = await flood.Invoke(node => node.State.Self.Incarnation).ConfigureAwait(false);
         for (LeaseHolder? awaited = null; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))
@@ -85,12 +88,24 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
             {
                 if (view.Holder != awaited) logger.LeaseAwaited(NameOf(awaited = view.Holder), name);
             }
-            else if (await TryWriteAsync(view, self, token.FirstVersion, cancellation).ConfigureAwait(false))
+            else if (await TryAcquireAsync(view, self, cancellation).ConfigureAwait(false) is { } token)
             {
                 logger.LeaseAcquired(name);
-                return self;
+                return (self, token);
             }
         }
+    }
+
+    private async Task<FencingToken?> TryAcquireAsync(LeaseView view, LeaseHolder self, CancellationToken cancellation)
+    {
+        // Read the previous token before taking the lease. If this process freezes between the two writes below, and a
+        // successor takes over meanwhile, the second write then fails instead of replacing the successor's token.
+        var previous = await QueryAsync(state => FencingToken.ReadAsync(state, cancellation), cancellation)
+            .ConfigureAwait(false);
+        if (!await TryWriteAsync(view.Row.Version, self, cancellation).ConfigureAwait(false)) return null;
+        return await QueryAsync(
+            state => FencingToken.TryReplaceAsync(state, previous, self, cancellation), cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>Renews the lease periodically. Returns when another instance has taken the lease.</summary>
@@ -100,7 +115,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         // would fail if a cancelled renewal had changed that version without this instance learning of it.
         do await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false);
         while (_view is { } view && view.Holder == holder
-            && await TryWriteAsync(view, holder, view.Row.Version + 1, CancellationToken.None).ConfigureAwait(false));
+            && await TryWriteAsync(view.Row.Version, holder, CancellationToken.None).ConfigureAwait(false));
         logger.LeaseLost(name);
         await ReadAsync(cancellation).ConfigureAwait(false);
     }
@@ -110,7 +125,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         try
         {
             if (_view is { } view && view.Holder == holder)
-                await TryWriteAsync(view, holder: null, next: null, CancellationToken.None).ConfigureAwait(false);
+                await TryWriteAsync(view.Row.Version, holder: null, CancellationToken.None).ConfigureAwait(false);
         }
         // The database provider may throw any exception. Log it without rethrowing, because this method is called from
         // a finally block, where a new exception would hide the one that ended the work.
@@ -134,13 +149,11 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         lock (_gate) return _view?.ReadAt >= started ? _view : Observe(row, isInThisFlood, started);
     }
 
-    private async Task<bool> TryWriteAsync(
-        LeaseView expected, LeaseHolder? holder, long? next, CancellationToken cancellation)
+    private async Task<bool> TryWriteAsync(long? expected, LeaseHolder? holder, CancellationToken cancellation)
     {
         var started = Environment.TickCount64;
         var version = await QueryAsync(
-            state => state.TryWriteAsync(
-                RowName, expected.Row.Version, holder!, OutboxStateJson.Default.LeaseHolder, cancellation, next),
+            state => state.TryWriteAsync(RowName, expected, holder!, OutboxStateJson.Default.LeaseHolder, cancellation),
             cancellation).ConfigureAwait(false);
         if (version is not null) Observe(new(holder, version), isInThisFlood: holder is not null, started);
         return version is not null;

@@ -38,12 +38,12 @@ internal sealed class OutboxStateTable(DbContext context)
 
     /// <summary>
     /// Writes a row if its version is still <c>expected</c>, or inserts the row if <c>expected</c> is null. Returns the
-    /// new version, or null if another writer came first. The new version is <c>next</c>, or else a random number.
+    /// new version, which is a random number, or null if another writer came first.
     /// </summary>
     public async Task<long?> TryWriteAsync<T>(
-        string name, long? expected, T value, JsonTypeInfo<T> type, CancellationToken cancellation, long? next = null)
+        string name, long? expected, T value, JsonTypeInfo<T> type, CancellationToken cancellation)
     {
-        var (json, version) = (JsonSerializer.Serialize(value, type), next ?? Random.Shared.NextInt64());
+        var (json, version) = (JsonSerializer.Serialize(value, type), Random.Shared.NextInt64());
         if (expected is { } old)
         {
             var count = await context.Set<FloodOutboxState>().IgnoreQueryFilters()

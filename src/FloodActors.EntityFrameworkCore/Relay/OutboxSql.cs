@@ -39,10 +39,11 @@ internal sealed class OutboxSql(DbContext context)
         ],
         cancellation);
 
-    public Task DeleteAsync(IEnumerable<FloodOutboxMessage> rows, FencingToken? token, CancellationToken cancellation)
-        => ExecuteAsync(_messages.HintedDelete, [], rows, token, cancellation);
+    public Task<int> DeleteAsync(
+        IEnumerable<FloodOutboxMessage> rows, FencingToken? token, CancellationToken cancellation) =>
+        ExecuteAsync(_messages.HintedDelete, [], rows, token, cancellation);
 
-    public Task KeepAsync(
+    public Task<int> KeepAsync(
         IEnumerable<FloodOutboxMessage> rows, long relay, string? error, FencingToken? token,
         CancellationToken cancellation)
     {
@@ -53,18 +54,22 @@ internal sealed class OutboxSql(DbContext context)
         return ExecuteAsync(_messages.HintedUpdate(set), arguments, rows, token, cancellation);
     }
 
-    /// <summary>Runs a statement for the rows, which it selects like <see cref="OutboxTable.Matching"/>.</summary>
-    private async Task ExecuteAsync(
+    /// <summary>
+    /// Runs a statement for the rows, which it selects like <see cref="OutboxTable.Matching"/>. Returns the number of
+    /// changed rows.
+    /// </summary>
+    private async Task<int> ExecuteAsync(
         string statement, List<object> arguments, IEnumerable<FloodOutboxMessage> rows, FencingToken? token,
         CancellationToken cancellation)
     {
-        var fence = token is null ? "" : $" AND {LeaseCondition(token, arguments)}";
+        var fence = token is null ? "" : $" AND {TokenCondition(token, arguments)}";
+        var count = 0;
         foreach (var chunk in rows.Chunk(TableSql.MaxListLength))
         {
             List<object> parameters = [.. arguments];
             var whole = $"{statement} WHERE {In(nameof(FloodOutboxMessage.Id), row => row.Id)} "
                 + $"AND {In(nameof(FloodOutboxMessage.CreatedAtUnixMs), row => row.CreatedAtUnixMs)}{fence}";
-            await context.Database.ExecuteSqlRawAsync(whole, parameters, cancellation).ConfigureAwait(false);
+            count += await context.Database.ExecuteSqlRawAsync(whole, parameters, cancellation).ConfigureAwait(false);
 
             string In(string property, Func<FloodOutboxMessage, object> read)
             {
@@ -74,19 +79,19 @@ internal sealed class OutboxSql(DbContext context)
                 return $"{_messages.HintedColumn(property)} IN ({string.Join(", ", placeholders)})";
             }
         }
+        return count;
     }
 
     /// <summary>
-    /// Returns an SQL condition that is true only while the token's owner still holds the outbox's lease, which means
-    /// that the version of the lease's row is in the token's range. Adds the condition's parameters to the arguments.
+    /// Returns an SQL condition that is true until the next holder of the outbox's lease replaces the token. Adds the
+    /// condition's parameters to the arguments.
     /// </summary>
-    private string LeaseCondition(FencingToken token, List<object> arguments)
+    private string TokenCondition(FencingToken token, List<object> arguments)
     {
         const string Name = nameof(FloodOutboxState.Name), Version = nameof(FloodOutboxState.Version);
         var state = new TableSql(context, context.Set<FloodOutboxState>().EntityType);
         return $"(SELECT {state.Column(Version)} FROM {state.Name} "
-            + $"WHERE {state.Column(Name)} = {Add(Name, OutboxLease.RowName)}) "
-            + $"BETWEEN {Add(Version, token.FirstVersion)} AND {Add(Version, token.LastVersion)}";
+            + $"WHERE {state.Column(Name)} = {Add(Name, FencingToken.RowName)}) = {Add(Version, token.Version)}";
 
         string Add(string property, object value)
         {

@@ -26,8 +26,8 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
 
     /// <summary>
     /// Identifies this instance's hold on the <see cref="OutboxLease"/>, which lets only one flood handle the outbox's
-    /// work. If the token is set, updates and deletions of outbox rows have no effect once that lease has been released
-    /// or another instance has acquired it.
+    /// work. If the token is set, updates and deletions of outbox rows have no effect once another instance has
+    /// acquired that lease, and throw <see cref="LeaseLostException"/>.
     /// </summary>
     public FencingToken? Token { get; set; }
 
@@ -42,10 +42,9 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         get
         {
             var rows = _context.Set<FloodOutboxMessage>().IgnoreQueryFilters();
-            if (Token is not { FirstVersion: var first, LastVersion: var last }) return rows;
+            if (Token is not { Version: var version }) return rows;
             var state = _context.Set<FloodOutboxState>();
-            return rows.Where(_ => state.Any(
-                lease => lease.Name == OutboxLease.RowName && lease.Version >= first && lease.Version <= last));
+            return rows.Where(_ => state.Any(token => token.Name == FencingToken.RowName && token.Version == version));
         }
     }
 
@@ -164,9 +163,10 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     public Task InsertAsync(FloodOutboxMessage row, CancellationToken cancellation) =>
         Sql.InsertAsync(row, cancellation);
 
-    public Task DeleteAsync(IReadOnlyList<FloodOutboxMessage> rows, CancellationToken cancellation) =>
+    public Task DeleteAsync(IReadOnlyList<FloodOutboxMessage> rows, CancellationToken cancellation) => ChangeAsync(
         Sql.NeedsIndexHint ? Sql.DeleteAsync(rows, Token, cancellation)
-            : Matching(rows).ExecuteDeleteAsync(cancellation);
+            : Matching(rows).ExecuteDeleteAsync(cancellation),
+        cancellation);
 
     /// <summary>Marks rows with a run of the relay, and with as much of an error as the database can store.</summary>
     public async Task KeepAsync(
@@ -187,9 +187,10 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         {
             // The round trip replaces what the encoding lacks, such as half of a surrogate pair.
             var text = cut is null ? null : encoding.GetString(encoding.GetBytes(cut));
-            return Sql.NeedsIndexHint ? Sql.KeepAsync(rows, relay, text, Token, cancellation)
+            var statement = Sql.NeedsIndexHint ? Sql.KeepAsync(rows, relay, text, Token, cancellation)
                 : Matching(rows).ExecuteUpdateAsync(
                     set => set.SetProperty(row => row.KeptBy, relay).SetProperty(row => row.Error, text), cancellation);
+            return ChangeAsync(statement, cancellation);
         }
     }
 
@@ -201,13 +202,13 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         FloodOutboxMessage read, PayloadKind kind, byte[] header, byte[] body, CancellationToken cancellation)
     {
         var time = read.CreatedAtUnixMs + 1;
-        var count = await Rows
+        var statement = Rows
             .Where(row => row.Id == read.Id && row.KeptBy == read.KeptBy && row.CreatedAtUnixMs == read.CreatedAtUnixMs)
             .ExecuteUpdateAsync(
                 set => set.SetProperty(row => row.Header, header).SetProperty(row => row.Body, body)
                     .SetProperty(row => row.Kind, kind).SetProperty(row => row.CreatedAtUnixMs, time),
-                cancellation).ConfigureAwait(false);
-        if (count == 0) return false;
+                cancellation);
+        if (await ChangeAsync(statement, cancellation).ConfigureAwait(false) == 0) return false;
         (read.Kind, read.Header, read.Body, read.CreatedAtUnixMs) = (kind, header, body, time);
         return true;
     }
@@ -216,6 +217,17 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     {
         await using (scope.ConfigureAwait(false))
             if (quiet is not null) await quiet.DisposeAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the number of rows that a statement has updated or deleted.</summary>
+    /// <exception cref="LeaseLostException">It has changed none, and the <see cref="Token"/> is outdated.</exception>
+    private async Task<int> ChangeAsync(Task<int> statement, CancellationToken cancellation)
+    {
+        var count = await statement.ConfigureAwait(false);
+        if (count == 0 && Token is not null
+            && await FencingToken.ReadAsync(State, cancellation).ConfigureAwait(false) != Token)
+            throw new LeaseLostException();
+        return count;
     }
 
     /// <summary>

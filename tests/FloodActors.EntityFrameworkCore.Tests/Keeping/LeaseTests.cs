@@ -107,6 +107,42 @@ public class LeaseTests : KeptRowTest
     }
 
     [Fact]
+    public async Task Holder_that_freezes_before_it_writes_its_token_does_not_replace_its_successors_token()
+    {
+        var earlier = await StartAsync();
+        await SweepAsync(earlier, kept: 0);
+        await earlier.DisposeAsync();
+        var (frozen, thawed) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var faults = new DatabaseFaults
+        {
+            Before = command => command.CommandText.StartsWith("UPDATE", StringComparison.Ordinal)
+                && command.Parameters.Cast<DbParameter>().Any(one => one.Value is FencingToken.RowName)
+                && frozen.TrySetResult() ? thawed.Task : Task.CompletedTask,
+        };
+        var holder = await StartAsync(configure: Intercepting(faults));
+        await Eventually.Holds(() => frozen.Task.IsCompleted, "the holder has the lease, but no token");
+        var successor = await StartAsync(lease: new(new(PollMs: 100, ValidityMs: 600_000, DurationMs: 1_000)));
+        await SweepAsync(successor, kept: 0);
+
+        thawed.SetResult();
+        await WaitUntilExcludedAsync(holder);
+        await SweepAsync(successor, kept: 0);
+        Assert.Empty(successor.Log.With("has lost the lease"));
+    }
+
+    [Fact]
+    public async Task Holder_whose_token_is_deleted_warns_and_takes_the_lease_again()
+    {
+        var holder = await StartAsync();
+        await SweepAsync(holder, kept: 0);
+        await using (var db = Open())
+            await db.Set<FloodOutboxState>().Where(row => row.Name == FencingToken.RowName).ExecuteDeleteAsync();
+
+        await SweepAsync(holder, kept: 0);
+        Assert.Contains("has lost the lease", Assert.Single(holder.Log.Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Group_that_a_later_version_adds_reads_the_history_whose_rows_are_gone()
     {
         string[] sameStore = [$"Store:Path={Folder}/lasting.db"];
