@@ -32,6 +32,10 @@ internal sealed class TriggerArbiter
     // reservation. The reservation holds until EndsAtMs, or until the job's most recent attempt differs from that one.
     private readonly Dictionary<string, (JobRunDto? LastAttempt, long EndsAtMs)> _reservations = [];
 
+    // The ids of the runs that CountEndingRuns last counted, by job name. The job's stored status has only its latest
+    // run, so the earlier successes must be remembered here.
+    private readonly Dictionary<string, MessageId[]> _endingRuns = [];
+
     /// <summary>
     /// Asks the job's arbiter to reserve a run, and returns whether the caller may publish that run. The arbiter is the
     /// member of the job's group whose node has been running longest. If the arbiter does not answer, this node's own
@@ -65,14 +69,29 @@ internal sealed class TriggerArbiter
         var id = GroupDefinition.IdOf(RecurringJobStore.TopicOf(question.Job), question.Job);
         if (GroupRegistry.Find(flood, id) is not { Status.State: not GroupState.Stopped } member) return new();
         var (_, lastRun, _) = await new RecurringJobStore(flood, question.Job).ReadAsync().ConfigureAwait(false);
-        // A run's success is stored just before the group marks the run's message as finished, so for a moment that
-        // message still counts in the group's lag. Allow a lag of 1 in that moment, because a caller who has seen the
-        // success may trigger the next run at once.
-        var isEnding = lastRun is { Result: JobRunDto.Success, Id: { } last }
-            && member.DescribeJob(last)?.State is JobState.Waiting or JobState.Running or JobState.Retrying;
-        var status = await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
-        return new(
-            status.Lag <= (isEnding ? 1 : 0) && flood.StateOf<TriggerArbiter>().TryReserve(question.Job, lastRun));
+        // Wait until the member has read its node's log, so that it knows every run that has been published.
+        await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
+        var arbiter = flood.StateOf<TriggerArbiter>();
+        var endingRuns = arbiter.CountEndingRuns(question.Job, lastRun, member);
+        return new(member.Status.Lag <= endingRuns && arbiter.TryReserve(question.Job, lastRun));
+    }
+
+    /// <summary>
+    /// Counts the runs that have succeeded, but whose messages still count in the group's lag. They must not block a
+    /// trigger, because a caller who has seen a success may trigger the next run at once. A run's success is stored at
+    /// once, whereas the group reports finished messages in batches, so several short runs can be in this state.
+    /// </summary>
+    private int CountEndingRuns(string job, JobRunDto? lastRun, GroupRunner member)
+    {
+        if (lastRun is not { Result: JobRunDto.Success, Id: { } last }) return 0;
+        lock (_endingRuns)
+        {
+            _endingRuns[job] = [.. _endingRuns.GetValueOrDefault(job, []).Union([last]).Where(IsUnfinished)];
+            return _endingRuns[job].Length;
+        }
+
+        bool IsUnfinished(MessageId id) =>
+            member.DescribeJob(id)?.State is JobState.Waiting or JobState.Running or JobState.Retrying;
     }
 
     private bool TryReserve(string job, JobRunDto? lastRun)

@@ -226,6 +226,31 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
         }
     }
 
+    [Fact]
+    public async Task Every_member_allows_a_trigger_as_soon_as_it_sees_a_success_however_short_the_runs_are()
+    {
+        var first = await StartNodeAsync("first", peer: null, Rarely);
+        IHost[] nodes = [first, await StartNodeAsync("second", TestHostHelpers.AddressOf(first), Rarely)];
+        foreach (var node in nodes)
+            await Eventually.HoldsAsync(
+                async () => await ListAsync(node) is [var job] && job.Number("instances") == 2, "the job is listed");
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+
+        // Either member can be the arbiter, so both are asked. Several of these runs fit into one completion record.
+        for (var round = 0; round < 50; round++)
+        {
+            foreach (var node in nodes)
+                Assert.True((await TriggerArbiter.AnswerAsync(FloodOf(node), new(Name))).IsReserved, $"round {round}");
+            var run = await new JobOccurrence(Name, DateTimeOffset.UtcNow).PublishAsync(FloodOf(first), default);
+            foreach (var node in nodes)
+                while (!await HasSucceededAsync(node, run.Id)) await Task.Delay(1, timeout.Token);
+        }
+
+        async Task<bool> HasSucceededAsync(IHost node, MessageId id) =>
+            await new RecurringJobStore(FloodOf(node), Name).ReadAsync() is (_, { Result: JobRunDto.Success } last, _)
+            && last.Id == id;
+    }
+
     private async Task<bool> TryTriggerAsync(IHost host)
     {
         var error = await Record.ExceptionAsync(() => TriggerAsync(host));
