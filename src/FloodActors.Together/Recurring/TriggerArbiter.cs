@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using FloodActors.Jobs;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Jobs;
@@ -28,12 +29,10 @@ internal sealed class TriggerArbiter
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    // The latest reservation of each job, by job name. LastAttempt is the job's most recent attempt at the time of the
-    // reservation. The reservation holds until EndsAtMs, or until the job's most recent attempt differs from that one.
-    private readonly Dictionary<string, (JobRunDto? LastAttempt, long EndsAtMs)> _reservations = [];
+    // The latest reservation of each job, by job name.
+    private readonly ConcurrentDictionary<string, Reservation> _reservations = new();
 
-    // The ids of the runs that CountEndingRuns last counted, by job name. The job's stored status has only its latest
-    // run, so the earlier successes must be remembered here.
+    // By job name, the runs that a request for a reservation has seen succeed, and that then still counted in the lag.
     private readonly Dictionary<string, MessageId[]> _endingRuns = [];
 
     /// <summary>
@@ -68,21 +67,27 @@ internal sealed class TriggerArbiter
     {
         var id = GroupDefinition.IdOf(RecurringJobStore.TopicOf(question.Job), question.Job);
         if (GroupRegistry.Find(flood, id) is not { Status.State: not GroupState.Stopped } member) return new();
-        var (_, lastRun, _) = await new RecurringJobStore(flood, question.Job).ReadAsync().ConfigureAwait(false);
-        // Wait until the member has read its node's log, so that it knows every run that has been published.
-        await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
         var arbiter = flood.StateOf<TriggerArbiter>();
+        // Read the reservation first. If another request replaces it meanwhile, the values below are out of date, and
+        // TryReserve refuses this request.
+        var previous = arbiter._reservations.GetValueOrDefault(question.Job);
+        var (_, lastRun, _) = await new RecurringJobStore(flood, question.Job).ReadAsync().ConfigureAwait(false);
+        // This call only waits until the member has read every run that has reached this node. The lag is read after
+        // the ending runs are counted, because a run that finished in between would otherwise remain in the lag alone.
+        await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
         var endingRuns = arbiter.CountEndingRuns(question.Job, lastRun, member);
-        return new(member.Status.Lag <= endingRuns && arbiter.TryReserve(question.Job, lastRun));
+        return new(member.Status.Lag <= endingRuns && arbiter.TryReserve(question.Job, previous, lastRun));
     }
 
     /// <summary>
     /// Counts the runs that have succeeded, but whose messages still count in the group's lag. They must not block a
-    /// trigger, because a caller who has seen a success may trigger the next run at once. A run's success is stored at
-    /// once, whereas the group reports finished messages in batches, so several short runs can be in this state.
+    /// trigger, because a caller who has seen a success may trigger the next run at once. Members tell each other of
+    /// finished messages in batches, so several short runs can be in this state. The job's status has only the latest
+    /// run, so this method remembers the earlier ones for its next call.
     /// </summary>
     private int CountEndingRuns(string job, JobRunDto? lastRun, GroupRunner member)
     {
+        // After any other result, a remembered run may be running again, because its member has crashed.
         if (lastRun is not { Result: JobRunDto.Success, Id: { } last }) return 0;
         lock (_endingRuns)
         {
@@ -94,18 +99,26 @@ internal sealed class TriggerArbiter
             member.DescribeJob(id)?.State is JobState.Waiting or JobState.Running or JobState.Retrying;
     }
 
-    private bool TryReserve(string job, JobRunDto? lastRun)
+    private bool TryReserve(string job, Reservation? previous, JobRunDto? lastRun)
     {
-        lock (_reservations)
-        {
-            // Set JobRunDto.Message (the id of the run's message) to null before two attempts are compared. That
-            // property is a list, which record equality compares by reference, so two reads of one attempt would
-            // otherwise differ. The attempt's DueAt still identifies the run.
-            var (now, last) = (Environment.TickCount64, lastRun is null ? null : lastRun with { Message = null });
-            if (_reservations.TryGetValue(job, out var held) && held.LastAttempt == last && now < held.EndsAtMs)
-                return false;
-            _reservations[job] = (last, now + ReservationMs);
-            return true;
-        }
+        // Set JobRunDto.Message (the id of the run's message) to null before two attempts are compared. That property
+        // is a list, which record equality compares by reference, so two reads of one attempt would otherwise differ.
+        // The attempt's DueAt still identifies the run.
+        var (now, last) = (Environment.TickCount64, lastRun is null ? null : lastRun with { Message = null });
+        var next = new Reservation(last, now + ReservationMs);
+        if (previous is null) return _reservations.TryAdd(job, next);
+        return !previous.Holds(last, now) && _reservations.TryUpdate(job, next, previous);
+    }
+
+    /// <param name="LastAttempt">The job's most recent attempt at the time of the reservation.</param>
+    /// <param name="EndsAtMs">The time at which the reservation expires.</param>
+    private sealed record Reservation(JobRunDto? LastAttempt, long EndsAtMs)
+    {
+        /// <summary>
+        /// A reservation holds until it expires or another attempt starts. <see cref="LastAttempt"/> may have been read
+        /// just before its result was stored, and the arrival of that result is not the start of another attempt.
+        /// </summary>
+        public bool Holds(JobRunDto? latest, long nowMs) => nowMs < EndsAtMs
+            && (LastAttempt is { Result: JobRunDto.Running } run ? latest?.DueAt == run.DueAt : latest == LastAttempt);
     }
 }

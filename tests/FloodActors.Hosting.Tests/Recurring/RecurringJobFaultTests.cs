@@ -251,6 +251,31 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
             && last.Id == id;
     }
 
+    [Fact]
+    public async Task Triggers_that_race_with_the_end_of_a_run_start_only_one_further_run()
+    {
+        var (accepted, ended) = (0, 0);
+        Work = _ => Task.FromResult(Interlocked.Increment(ref ended));
+        var host = await StartNodeAsync("worker", peer: null, Rarely);
+        await Eventually.HoldsAsync(
+            async () => await ListAsync(host) is [var job] && job.Number("instances") == 1, "the job is listed");
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+
+        await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => Task.Run(async () =>
+        {
+            while (Volatile.Read(ref accepted) < 100)
+            {
+                var answer = await TriggerArbiter.AnswerAsync(FloodOf(host), new(Name), timeout.Token);
+                timeout.Token.ThrowIfCancellationRequested();
+                if (answer.IsReserved != true) continue;
+                var earlierRuns = Interlocked.Increment(ref accepted) - 1;
+                var endedRuns = Volatile.Read(ref ended);
+                await new JobOccurrence(Name, DateTimeOffset.UtcNow).PublishAsync(FloodOf(host), default);
+                Assert.Equal(earlierRuns, endedRuns);
+            }
+        })));
+    }
+
     private async Task<bool> TryTriggerAsync(IHost host)
     {
         var error = await Record.ExceptionAsync(() => TriggerAsync(host));
