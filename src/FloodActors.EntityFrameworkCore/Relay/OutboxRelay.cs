@@ -115,6 +115,7 @@ internal sealed class OutboxRelay(
     private async Task<(int Published, int Deleted)> PublishAsync(
         OutboxTable table, List<FloodOutboxMessage> rows, PeerStoreState stores, CancellationToken cancellation)
     {
+        if (keeper is not null) await keeper.RememberGroupsAsync(table, rows, cancellation).ConfigureAwait(false);
         var count = await sequencer.SequenceAsync(table, rows, cancellation).ConfigureAwait(false);
         var messages = rows.Take(count).Select(row => (row.Kind, HeaderOf(row), row.Body));
         var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = DurabilityTimeout };

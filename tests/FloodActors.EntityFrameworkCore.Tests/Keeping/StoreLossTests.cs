@@ -355,6 +355,29 @@ public class StoreLossTests : KeptRowTest
     }
 
     [Fact]
+    public async Task Another_services_group_is_remembered_even_if_the_holder_crashes_at_its_first_row()
+    {
+        var first = await StartAsync();
+        var other = await Build([first.AsPeer], database: "other").StartAsync();
+        await using (await other.Flood.Topic<string>("foreign").ConsumeAsync("audit", _ => Task.CompletedTask))
+            await Eventually.HoldsAsync(
+                async () => (await first.Flood.GetGroupsAsync()).Any(group => group.Name == "audit"), "it is known");
+        await other.DisposeAsync();
+        first.Faults.FailingText = Marking;
+        await first.SaveAsync(outbox => outbox.PublishAsync("foreign", "value"));
+        await Eventually.HoldsAsync(
+            async () => (await first.Flood.GetGroupsAsync()).Any(group => group is { Name: "audit", Lag: 1 }),
+            "the row is published");
+        await CrashAsync(first);
+
+        var second = await StartAsync(lease: Expiring);
+        await PublishAsync(second, "afterwards");
+        await WaitForCallsAsync(second, "afterwards");
+        await SweepAsync(second, kept: 1);
+        Assert.Contains(await RowsAsync(), row => row.Topic == "foreign");
+    }
+
+    [Fact]
     public async Task Job_waits_for_a_worker_that_has_never_started()
     {
         var web = await Build(configure: services => services.AddFloodJob<Export>("export"), keepsRows: true)
