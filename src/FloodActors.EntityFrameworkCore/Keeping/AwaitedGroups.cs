@@ -13,10 +13,11 @@ namespace FloodActors.EntityFrameworkCore;
 internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDto> registered)
 {
     private readonly HashSet<string> _topics = [];
+    private readonly HashSet<string> _relayedTopics = []; // only the relay uses this set
     private List<RememberedGroup> _remembered = [];
-    private Dictionary<(string? Topic, string Group), GroupProgress> _progress = [];
+    private bool _mustRecall; // whether the relay may have added a group that _remembered lacks
     private Dictionary<string, FloodMessage> _values = [];
-    private long _keyChanges = -1;
+    private volatile GroupValues _cached = new(KeyChanges: -1, [], []);
     private volatile ILookup<string, AwaitedGroup> _byTopic = Array.Empty<AwaitedGroup>().ToLookup(one => one.Topic);
 
     /// <summary>
@@ -43,6 +44,26 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         || _values.ContainsKey(ConsumerGroupKeyFormat.Postponed(group.Hash, id));
 
     /// <summary>
+    /// Adds the groups of the rows' topics to the database's list, unless the relay has already had rows of those
+    /// topics. The relay calls this method before it publishes the rows. Otherwise this instance could crash before
+    /// <see cref="UpdateAsync"/> has added a group, and a successor without a link to that group would delete its rows.
+    /// </summary>
+    public async Task RememberAsync(OutboxTable table, List<FloodOutboxMessage> rows, CancellationToken cancellation)
+    {
+        if (rows.TrueForAll(row => _relayedTopics.Contains(row.Topic))) return;
+        var topics = rows.Select(row => row.Topic).ToHashSet();
+        var groups = (await ReadValuesAsync().ConfigureAwait(false)).Progress.Keys
+            .Where(key => key.Topic is { } topic && topics.Contains(topic))
+            .Select(key => new GroupNameDto(key.Group, key.Topic)).ToList();
+        if (groups.Count > 0)
+        {
+            await RememberedGroups.ChangeAsync(table, groups, [], cancellation).ConfigureAwait(false);
+            Volatile.Write(ref _mustRecall, true);
+        }
+        _relayedTopics.UnionWith(topics);
+    }
+
+    /// <summary>
     /// Reads the database's list of groups again, because other instances may have added to it, and then calls
     /// <see cref="UpdateAsync"/>.
     /// </summary>
@@ -55,23 +76,19 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
     /// <summary>
     /// Rebuilds the list of awaited groups from the flood's current groups and the database's list as it was last read.
     /// An awaited group that does not exist in the flood is created there. The method sends SQL only if a group must be
-    /// added to, or removed from, the database's list.
+    /// added to, or removed from, the database's list, or if <see cref="RememberAsync"/> may have changed that list.
     /// </summary>
     public async Task UpdateAsync(OutboxTable table, CancellationToken cancellation)
     {
-        var (changes, values) = await flood.Invoke(node => (
-            node.State.Keys.Changes,
-            node.State.Keys.Changes == _keyChanges ? null : node.State.Keys.Latest(GroupMessageDto.Topic)))
-            .ConfigureAwait(false);
-        if (values is not null)
-            (_progress, _values) = (GroupProgress.Load(values), values.ToDictionary(value => value.Key!));
-        _keyChanges = changes;
+        if (Interlocked.Exchange(ref _mustRecall, false))
+            _remembered = await RememberedGroups.ReadAsync(table, cancellation).ConfigureAwait(false);
+        (_, var progress, _values) = await ReadValuesAsync().ConfigureAwait(false);
         HashSet<GroupNameDto> own =
         [
             .. registered,
             .. GroupRegistry.Of(flood).Select(one => new GroupNameDto(one.Definition.Name, one.Definition.Topic)),
         ];
-        var present = own.Union(_progress.Keys.Select(key => new GroupNameDto(key.Group, key.Topic)))
+        var present = own.Union(progress.Keys.Select(key => new GroupNameDto(key.Group, key.Topic)))
             .Where(name => name.Topic is not null).ToHashSet();
         // When an operator has deleted a group from the flood, remove it from the database's list too. Keep an entry
         // that is newer than the deletion, because an instance of another flood has then added the group again.
@@ -90,14 +107,30 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
             await new GroupAdministration(flood, topic!, group).CreateAsync().ConfigureAwait(false);
         _byTopic = present.Concat(absent)
             .Select(name => new AwaitedGroup(
-                name.Topic!, name.Group, own.Contains(name), _progress.GetValueOrDefault((name.Topic, name.Group))))
+                name.Topic!, name.Group, own.Contains(name), progress.GetValueOrDefault((name.Topic, name.Group))))
             .ToLookup(group => group.Topic);
+    }
+
+    /// <summary>Returns the groups' replicated values. They are parsed again only if a key has changed.</summary>
+    private async Task<GroupValues> ReadValuesAsync()
+    {
+        var cached = _cached;
+        var (changes, values) = await flood.Invoke(node => (
+            node.State.Keys.Changes,
+            node.State.Keys.Changes == cached.KeyChanges ? null : node.State.Keys.Latest(GroupMessageDto.Topic)))
+            .ConfigureAwait(false);
+        return values is null ? cached
+            : _cached = new(changes, GroupProgress.Load(values), values.ToDictionary(value => value.Key!));
     }
 
     /// <summary>Returns when an operator last deleted a group, in Unix milliseconds; null if that is unknown.</summary>
     private long? DeletedAt(GroupNameDto name) =>
         _values.GetValueOrDefault(ConsumerGroupKeyFormat.Deletion(ConsumerGroupKeyFormat.Hash(name.Topic, name.Group)))
             is { } deletion ? (deletion.Appended ?? deletion.Received).ToUnixTimeMilliseconds() : null;
+
+    private sealed record GroupValues(
+        long KeyChanges, Dictionary<(string? Topic, string Group), GroupProgress> Progress,
+        Dictionary<string, FloodMessage> ByKey);
 }
 
 /// <summary>

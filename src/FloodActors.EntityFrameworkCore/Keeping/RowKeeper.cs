@@ -26,7 +26,6 @@ internal sealed class RowKeeper : IDisposable
     private readonly KeptRowReporter _reporter;
     private readonly RecurringProgressSaver _recurring;
     private readonly ConcurrentQueue<KeptRow> _added = new();
-    private readonly HashSet<string> _relayedTopics = [];
     private readonly SemaphoreSlim _turn = new(1);
     private readonly int _maxUnswept;
 
@@ -66,22 +65,9 @@ internal sealed class RowKeeper : IDisposable
         }
     }
 
-    /// <summary>
-    /// Adds a topic's consumer groups to the <see cref="RememberedGroups"/> before the relay publishes its first row of
-    /// that topic. The next sweep would add them too, but this instance may crash before it. A successor without a link
-    /// to those groups would then take the topic for one without a group, and delete its rows.
-    /// </summary>
-    public async Task RememberGroupsAsync(
-        OutboxTable table, List<FloodOutboxMessage> rows, CancellationToken cancellation)
-    {
-        if (rows.TrueForAll(row => _relayedTopics.Contains(row.Topic))) return;
-        var topics = rows.Select(row => row.Topic).ToHashSet();
-        var groups = GroupProgress.Load(await GroupValueDto.ReadAllAsync(_flood).ConfigureAwait(false)).Keys
-            .Where(key => key.Topic is { } topic && topics.Contains(topic))
-            .Select(key => new GroupNameDto(key.Group, key.Topic)).ToList();
-        if (groups.Count > 0) await RememberedGroups.ChangeAsync(table, groups, [], cancellation).ConfigureAwait(false);
-        _relayedTopics.UnionWith(topics);
-    }
+    /// <inheritdoc cref="AwaitedGroups.RememberAsync"/>
+    public Task RememberGroupsAsync(OutboxTable table, List<FloodOutboxMessage> rows, CancellationToken cancellation) =>
+        _groups.RememberAsync(table, rows, cancellation);
 
     /// <summary>
     /// Returns the header with which a row is published. The header names the row, so that <see cref="OutboxFence"/>

@@ -73,7 +73,8 @@ internal sealed class TriggerArbiter
         var previous = arbiter._reservations.GetValueOrDefault(question.Job);
         var (_, lastRun, _) = await new RecurringJobStore(flood, question.Job).ReadAsync().ConfigureAwait(false);
         // This call only waits until the member has read every run that has reached this node. The lag is read after
-        // the ending runs are counted, because a run that finished in between would otherwise remain in the lag alone.
+        // the ending runs are counted. In the other order, a run that finished in between would count in the lag but
+        // not among the ending runs, and the trigger would be refused.
         await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
         var endingRuns = arbiter.CountEndingRuns(question.Job, lastRun, member);
         return new(member.Status.Lag <= endingRuns && arbiter.TryReserve(question.Job, previous, lastRun));
@@ -87,7 +88,7 @@ internal sealed class TriggerArbiter
     /// </summary>
     private int CountEndingRuns(string job, JobRunDto? lastRun, GroupRunner member)
     {
-        // After any other result, a remembered run may be running again, because its member has crashed.
+        // Unless the latest attempt has succeeded, a remembered run may be running again after its member's crash.
         if (lastRun is not { Result: JobRunDto.Success, Id: { } last }) return 0;
         lock (_endingRuns)
         {
@@ -115,8 +116,8 @@ internal sealed class TriggerArbiter
     private sealed record Reservation(JobRunDto? LastAttempt, long EndsAtMs)
     {
         /// <summary>
-        /// A reservation holds until it expires or another attempt starts. <see cref="LastAttempt"/> may have been read
-        /// just before its result was stored, and the arrival of that result is not the start of another attempt.
+        /// A reservation holds until it expires or the job's latest attempt changes. If <see cref="LastAttempt"/> was
+        /// read just before its result was stored, that result is no such change, so only another run counts.
         /// </summary>
         public bool Holds(JobRunDto? latest, long nowMs) => nowMs < EndsAtMs
             && (LastAttempt is { Result: JobRunDto.Running } run ? latest?.DueAt == run.DueAt : latest == LastAttempt);

@@ -378,6 +378,24 @@ public class StoreLossTests : KeptRowTest
     }
 
     [Fact]
+    public async Task Deleted_group_is_forgotten_even_if_no_row_has_waited_for_it()
+    {
+        var first = await StartAsync();
+        await SweepAsync(first, kept: 0);
+        await using (await first.Flood.Topic<string>("quiet").ConsumeAsync("audit", _ => Task.CompletedTask))
+        {
+            await first.SaveAsync(outbox => outbox.CancelScheduledAsync("quiet", "never scheduled"));
+            await WaitForKeptAsync(0);
+        }
+        await Eventually.HoldsAsync(() => first.Flood.DeleteGroupAsync("quiet", "audit"), "the group is deleted");
+        await first.DisposeAsync();
+
+        var second = await StartAsync();
+        await SweepAsync(second, kept: 0);
+        Assert.DoesNotContain(await second.Flood.GetGroupsAsync(), group => group.Name == "audit");
+    }
+
+    [Fact]
     public async Task Job_waits_for_a_worker_that_has_never_started()
     {
         var web = await Build(configure: services => services.AddFloodJob<Export>("export"), keepsRows: true)
