@@ -44,20 +44,22 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         || _values.ContainsKey(ConsumerGroupKeyFormat.Postponed(group.Hash, id));
 
     /// <summary>
-    /// Adds the groups of the rows' topics to the database's list, unless the relay has already had rows of those
-    /// topics. The relay calls this method before it publishes the rows. Otherwise this instance could crash before
+    /// Adds groups to the database's list, for each topic of the rows that is new to the relay in this term of the
+    /// lease. The relay calls this method before it publishes the rows. Otherwise this instance could crash before
     /// <see cref="UpdateAsync"/> has added a group, and a successor without a link to that group would delete its rows.
     /// </summary>
     public async Task RememberAsync(OutboxTable table, List<FloodOutboxMessage> rows, CancellationToken cancellation)
     {
-        if (rows.TrueForAll(row => _relayedTopics.Contains(row.Topic))) return;
-        var topics = rows.Select(row => row.Topic).ToHashSet();
+        var topics = rows.Select(row => row.Topic).Where(topic => !_relayedTopics.Contains(topic)).ToHashSet();
+        if (topics.Count == 0) return;
+        // Date the entries before the groups are read. UpdateAsync then removes a group that is deleted meanwhile.
+        var since = DateTimeOffset.UtcNow;
         var groups = (await ReadValuesAsync().ConfigureAwait(false)).Progress.Keys
             .Where(key => key.Topic is { } topic && topics.Contains(topic))
             .Select(key => new GroupNameDto(key.Group, key.Topic)).ToList();
         if (groups.Count > 0)
         {
-            await RememberedGroups.ChangeAsync(table, groups, [], cancellation).ConfigureAwait(false);
+            await RememberedGroups.ChangeAsync(table, groups, [], since, cancellation).ConfigureAwait(false);
             Volatile.Write(ref _mustRecall, true);
         }
         _relayedTopics.UnionWith(topics);
@@ -97,7 +99,8 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         var added = present.Where(name => _topics.Contains(name.Topic!)).Except(_remembered.Select(one => one.Name))
             .ToList();
         if (deleted.Count + added.Count > 0)
-            _remembered = await RememberedGroups.ChangeAsync(table, added, deleted, cancellation).ConfigureAwait(false);
+            _remembered = await RememberedGroups.ChangeAsync(table, added, deleted, since: null, cancellation)
+                .ConfigureAwait(false);
         // A background job's topic is named after the consumer group that runs the job. That group can therefore be
         // created, and the job's rows kept for it, before any instance that runs the job has started.
         var absent = _topics.Where(topic => JobTopics.NameIn(topic) is not null)

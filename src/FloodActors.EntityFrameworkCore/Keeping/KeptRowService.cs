@@ -74,7 +74,7 @@ internal sealed class KeptRowService
     {
         Lease.Outbox = outbox;
         var groups = _registered.FindAll(one => one.Topic != RecurringJobStore.TopicOf(one.Group));
-        return _database.UseAsync(table => RememberedGroups.ChangeAsync(table, groups, [], cancellation));
+        return _database.UseAsync(table => RememberedGroups.ChangeAsync(table, groups, [], since: null, cancellation));
     }
 
     /// <summary>

@@ -30,16 +30,19 @@ internal static class RememberedGroups
     public static async Task<List<RememberedGroup>> ReadAsync(OutboxTable table, CancellationToken cancellation) =>
         (await ReadRowAsync(table, cancellation).ConfigureAwait(false)).Value ?? [];
 
-    /// <summary>Adds and removes groups, and returns the new list. It writes nothing if nothing changes.</summary>
+    /// <summary>
+    /// Adds and removes groups, and returns the new list. It writes nothing if nothing changes. New entries get the
+    /// time <c>since</c>, or else the current time.
+    /// </summary>
     public static async Task<List<RememberedGroup>> ChangeAsync(
         OutboxTable table, IReadOnlyCollection<GroupNameDto> added, IReadOnlyCollection<GroupNameDto> removed,
-        CancellationToken cancellation)
+        DateTimeOffset? since, CancellationToken cancellation)
     {
         while (true)
         {
             var row = await ReadRowAsync(table, cancellation).ConfigureAwait(false);
-            var (before, now) = (row.Value ?? [], DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
-            var after = before.Concat(added.Select(name => new RememberedGroup(name.Group, name.Topic!, now)))
+            var (before, time) = (row.Value ?? [], (since ?? DateTimeOffset.UtcNow).ToUnixTimeMilliseconds());
+            var after = before.Concat(added.Select(name => new RememberedGroup(name.Group, name.Topic!, time)))
                 .DistinctBy(one => one.Name).ExceptBy(removed, one => one.Name).ToList();
             if (after.SequenceEqual(before) || await table.State.TryWriteAsync(
                 RowName, row.Version, after, OutboxStateJson.Default.ListRememberedGroup, cancellation)

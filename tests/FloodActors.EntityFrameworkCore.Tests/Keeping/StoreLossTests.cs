@@ -1,3 +1,4 @@
+using System.Data.Common;
 using FloodActors.Jobs;
 using FloodActors.Together;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -393,6 +394,24 @@ public class StoreLossTests : KeptRowTest
         var second = await StartAsync();
         await SweepAsync(second, kept: 0);
         Assert.DoesNotContain(await second.Flood.GetGroupsAsync(), group => group.Name == "audit");
+    }
+
+    [Fact]
+    public async Task Group_that_is_deleted_while_the_relay_remembers_it_stays_deleted()
+    {
+        var shop = await StartAsync();
+        await SweepAsync(shop, kept: 0);
+        await (await shop.Flood.Topic<string>("quiet").ConsumeAsync("audit", _ => Task.CompletedTask)).DisposeAsync();
+        var (reading, deleted) = (new TaskCompletionSource(), new TaskCompletionSource());
+        shop.Faults.Before = command =>
+            command.Parameters is [DbParameter { Value: "groups" }] && reading.TrySetResult()
+                ? deleted.Task : Task.CompletedTask;
+
+        await shop.SaveAsync(outbox => outbox.PublishAsync("quiet", "value"));
+        await Eventually.Holds(() => reading.Task.IsCompleted, "the relay reads the list of groups");
+        await Eventually.HoldsAsync(() => shop.Flood.DeleteGroupAsync("quiet", "audit"), "the group is deleted");
+        deleted.SetResult();
+        await WaitForKeptAsync(0);
     }
 
     [Fact]
