@@ -38,12 +38,6 @@ aborted() {
     || grep -h -A1 '<RunInfo [^>]*outcome="Error"' "$results/$1"/*.trx | grep '<Text>' | grep -v '\[FAIL\]</Text>'
 }
 
-# ran_on RUN VERSION: succeeds if every test process of a run and of its retry has reported that major version of .NET.
-ran_on() {
-  [ "$(cat "$results/$1"{,-retry}/*.trx 2>/dev/null | sed -nE 's/.*VSTest Adapter .* \.NET ([0-9]+).*/\1/p' \
-    | sort -u)" = "$2" ]
-}
-
 # class_durations RUN: lists the summed seconds and the number of tests of each class, slowest first.
 class_durations() {
   test_results "$1" \

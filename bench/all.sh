@@ -96,7 +96,7 @@ measure() {
   local section=$1 status=0 project arguments folder
   : >"$work/section"
   read -r project arguments < <(command_of "$section")
-  folder=bench/$project/bin/Release/net10.0
+  folder=bench/$project/bin/Release/net11.0
   if [[ $project == DocumentedPath || $section == jobs ]]; then
     # Publishing adds the packages' precompiled assemblies. A project's sections share the result.
     folder=$work/$project

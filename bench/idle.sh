@@ -22,7 +22,7 @@
 # line "ended" is the CPU time of threads that exited during the measurement, such as the background JIT thread.
 set -euo pipefail
 links=${1:-10} seconds=${2:-60} settle=${3:-120}
-program=(dotnet "${FLOOD_DLL:-$(dirname "$0")/../src/FloodActors.Host/bin/Release/net10.0/FloodActors.Host.dll}")
+program=(dotnet "${FLOOD_DLL:-$(dirname "$0")/../src/FloodActors.Host/bin/Release/net11.0/FloodActors.Host.dll}")
 out=$(mktemp -d)
 mkfifo "$out/stdin"
 exec 3<>"$out/stdin" # The nodes' stdin: like an idle terminal, it delivers no input and never reaches EOF.

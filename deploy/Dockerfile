@@ -2,7 +2,7 @@
 #   docker build -f deploy/Dockerfile -t flood .
 # hocon/container.conf explains the environment variables.
 
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 WORKDIR /repository
 COPY global.json Directory.Build.props Directory.Build.targets ./
 COPY Directory.Packages.props Directory.Packages.Newest.props ./
@@ -14,7 +14,7 @@ RUN dotnet publish src/FloodActors.Host/FloodActors.Host.csproj --configuration 
     --arch "${TARGETARCH:-amd64}" --self-contained false -p:PublishReadyToRun=true -p:UseAppHost=false \
     -p:RunAnalyzers=false
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/aspnet:11.0
 WORKDIR /app
 COPY --from=build /app ./
 COPY hocon/container.conf /etc/flood/node.conf

@@ -23,7 +23,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, build, default, integration, deployment, net11, compatibility, containers, docs]
+        stage: [lint, build, default, integration, deployment, ef11, compatibility, containers, docs]
     env:
       XDG_CACHE_HOME: /tmp/cache
       FLOOD_RESTART_DOCKER: systemctl restart docker
@@ -37,6 +37,9 @@ jobs:
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 26
       - name: Cache the packages of earlier releases
         if: matrix.stage == 'compatibility'
         uses: actions/cache@v5

@@ -1,13 +1,13 @@
 # An image for the templates in deploy/service. Build it from the root of the repository:
 #   docker build -f samples/JobService/Dockerfile -t shop .
-FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
+FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 WORKDIR /source
 COPY . .
 RUN dotnet publish samples/JobService --output /app -p:RunAnalyzers=false
 # Your own Dockerfile installs the CLI from its package instead. See docs/guides/containers.md.
 RUN dotnet publish src/FloodActors.Host --output /cli -p:RunAnalyzers=false
 
-FROM mcr.microsoft.com/dotnet/aspnet:10.0
+FROM mcr.microsoft.com/dotnet/aspnet:11.0
 WORKDIR /app
 COPY --from=build /app .
 # Provides the flood command for `docker exec` and `kubectl exec`.

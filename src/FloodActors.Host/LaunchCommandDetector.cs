@@ -38,7 +38,7 @@ internal static partial class LaunchCommandDetector
     }
 
     /// <summary>
-    /// Returns the project directory if the program runs from PROJECT/bin/CONFIGURATION/net10.0, otherwise null.
+    /// Returns the project directory if the program runs from PROJECT/bin/CONFIGURATION/net11.0, otherwise null.
     /// </summary>
     private static string? ProjectOf(string baseDirectory)
     {

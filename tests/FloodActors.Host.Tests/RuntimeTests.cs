@@ -7,13 +7,13 @@ public sealed class RuntimeTests
     public async Task Program_rolls_forward_to_a_newer_major_runtime()
     {
         using var folder = new TempFolder();
-        // Simulate a newer runtime by making the runtime configuration target .NET 9.
+        // Simulate a newer runtime by making the runtime configuration target .NET 10.
         var built = Path.Combine(AppContext.BaseDirectory, "FloodActors.Host.runtimeconfig.json");
         var earlier = folder.PathOf("runtimeconfig.json");
         var config = await File.ReadAllTextAsync(built);
-        Assert.Contains("\"10.0.0\"", config, StringComparison.Ordinal);
+        Assert.Contains("\"11.0.0\"", config, StringComparison.Ordinal);
         await File.WriteAllTextAsync(
-            earlier, config.Replace("\"10.0.0\"", "\"9.0.0\"", StringComparison.Ordinal));
+            earlier, config.Replace("\"11.0.0\"", "\"10.0.0\"", StringComparison.Ordinal));
         var start = CliProcessRunner.Command(["--version"]);
         string[] first = ["exec", "--runtimeconfig", earlier];
         for (var i = 0; i < first.Length; i++) start.ArgumentList.Insert(i, first[i]);

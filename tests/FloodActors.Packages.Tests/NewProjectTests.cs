@@ -9,7 +9,7 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
     public async Task Web_application_publishes_and_subscribes_with_one_package_and_ten_lines()
     {
         var folder = packages.NewFolder("quick-start");
-        WriteProject(folder, "Microsoft.NET.Sdk.Web", "net10.0", ["FloodActors.Hosting"]);
+        WriteProject(folder, "Microsoft.NET.Sdk.Web", "net11.0", ["FloodActors.Hosting"]);
         // QuickStartTests runs the same lines.
         var lines = File.ReadLines(Repository.PathOf("tests/FloodActors.Hosting.Tests/QuickStartTests.cs"))
             .Select(line => line.Trim())
@@ -56,7 +56,7 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
     }
 
     [Fact]
-    public async Task Restore_for_an_older_target_framework_reports_that_each_package_requires_NET_10()
+    public async Task Restore_for_an_older_target_framework_reports_that_each_package_requires_NET_11()
     {
         var folder = packages.NewFolder("net8");
         WriteProject(folder, "Microsoft.NET.Sdk", "net8.0", packages.Libraries.Select(package => package.Id));
@@ -65,7 +65,7 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
             folder, "dotnet", "restore", "-p:DisableImplicitFrameworkReferences=true");
         Assert.NotEqual(0, exitCode);
         Assert.All(packages.Libraries, package => Assert.Contains(
-            $"Package {package.Id} {RepositoryLayout.Version} supports: net10.0", output, StringComparison.Ordinal));
+            $"Package {package.Id} {RepositoryLayout.Version} supports: net11.0", output, StringComparison.Ordinal));
     }
 
     private static void WriteProject(string folder, string sdk, string framework, IEnumerable<string> ids) =>

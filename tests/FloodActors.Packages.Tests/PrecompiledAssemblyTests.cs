@@ -13,10 +13,10 @@ public sealed class PrecompiledAssemblyTests(NuGetFeedFixture packages)
     public void Package_has_an_image_of_its_own_assembly(string id)
     {
         var files = packages.All.Single(package => package.Id == id).Files;
-        var assembly = Inspect(files[$"lib/net10.0/{id}.dll"]);
+        var assembly = Inspect(files[$"lib/net11.0/{id}.dll"]);
 
         Assert.False(assembly.IsPrecompiled);
-        Assert.Equal((true, assembly.ModuleId), Inspect(files[$"runtimes/linux-x64/lib/net10.0/{id}.dll"]));
+        Assert.Equal((true, assembly.ModuleId), Inspect(files[$"runtimes/linux-x64/lib/net11.0/{id}.dll"]));
     }
 
     [Fact]
@@ -28,7 +28,7 @@ public sealed class PrecompiledAssemblyTests(NuGetFeedFixture packages)
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <UseAppHost>false</UseAppHost>
               </PropertyGroup>
               <ItemGroup>

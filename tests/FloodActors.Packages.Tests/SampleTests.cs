@@ -100,7 +100,7 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
     private Task<string> RunCurrentSamples() => s_currentSamples ??= Run(Repository.Root, "samples", s_programs);
 
     private static string ProgramOf(string folder, string sample) =>
-        Path.Combine(folder, sample, "bin/Release/net10.0", $"{sample}.dll");
+        Path.Combine(folder, sample, "bin/Release/net11.0", $"{sample}.dll");
 
     private Task<string> TestAsync(string project) =>
         packages.RunAsync(project, "dotnet", "test", "--no-build", "-c", "Release");
@@ -119,7 +119,9 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(file, copy);
         }
-        await packages.BuildAllAsync(folder, $"-p:FloodActorsVersion={RepositoryLayout.Version}");
+        // UPGRADING.md tells users to change the target framework. Nothing else in an earlier sample changes.
+        await packages.BuildAllAsync(
+            folder, $"-p:FloodActorsVersion={RepositoryLayout.Version}", "-p:TargetFramework=net11.0");
         return folder;
     }
 

@@ -50,7 +50,7 @@ public sealed class TrimmedConsoleTests(NuGetFeedFixture packages)
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
                 <OutputType>Exe</OutputType>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <PublishTrimmed>true</PublishTrimmed>
                 <DisableTransitiveFrameworkReferenceDownloads>true</DisableTransitiveFrameworkReferenceDownloads>
@@ -58,7 +58,7 @@ public sealed class TrimmedConsoleTests(NuGetFeedFixture packages)
               <ItemGroup>
                 <PackageReference Include="FloodActors.Hosting" Version="{RepositoryLayout.Version}" />
                 <PackageReference Include="FloodActors.Store" Version="{RepositoryLayout.Version}" />
-                <PackageReference Include="Microsoft.Extensions.Hosting" Version="10.0.15" />
+                <PackageReference Include="Microsoft.Extensions.Hosting" Version="11.0.1" />
               </ItemGroup>
             </Project>
             """);

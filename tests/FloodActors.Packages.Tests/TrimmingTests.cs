@@ -17,7 +17,7 @@ public sealed class TrimmingTests(NuGetFeedFixture packages)
         File.WriteAllText(Path.Combine(folder, "App.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk.Web">
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <PublishTrimmed>true</PublishTrimmed>
                 <RunAnalyzers>false</RunAnalyzers>
@@ -25,8 +25,8 @@ public sealed class TrimmingTests(NuGetFeedFixture packages)
               </PropertyGroup>
               <ItemGroup>
                 <PackageReference Include="{Libraries}" Version="{RepositoryLayout.Version}" />
-                <PackageReference Include="Microsoft.EntityFrameworkCore.Sqlite" Version="10.0.15" />
-                <PackageReference Include="OpenTelemetry.Extensions.Hosting" Version="1.20.1" />
+                <PackageReference Include="Microsoft.EntityFrameworkCore.Sqlite" Version="11.0.1" />
+                <PackageReference Include="OpenTelemetry.Extensions.Hosting" Version="1.22.0" />
                 <TrimmerRootAssembly Include="Microsoft.EntityFrameworkCore;Microsoft.EntityFrameworkCore.Relational" />
               </ItemGroup>
             </Project>

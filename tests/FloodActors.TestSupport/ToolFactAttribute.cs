@@ -24,7 +24,7 @@ public static class ExternalProgramLocator
     {
         ["curl"] = "curl 7.82 or later",
         ["gcc"] = "gcc (Debian: gcc libc6-dev)",
-        ["node"] = "Node.js 20 or later, with npm",
+        ["node"] = "Node.js 26 or later, with npm",
         ["nginx"] = "nginx (Debian: nginx-light)",
         ["openssl"] = "openssl",
         ["promtool"] = "promtool (Debian: prometheus)",

@@ -5,10 +5,10 @@ import { createInterface } from "node:readline";
 import { chromium } from "playwright-core";
 
 export const configuration = process.env.CONFIGURATION ?? "Debug";
-const path = `../../src/FloodActors.Host/bin/${configuration}/net10.0/FloodActors.Host.dll`;
+const path = `../../src/FloodActors.Host/bin/${configuration}/net11.0/FloodActors.Host.dll`;
 export const program = new URL(path, import.meta.url).pathname;
 export const application =
-  new URL(`application/bin/${configuration}/net10.0/DashboardApplication.dll`, import.meta.url).pathname;
+  new URL(`application/bin/${configuration}/net11.0/DashboardApplication.dll`, import.meta.url).pathname;
 const started = [];
 
 /** Starts a process that `withNodes` kills at the end. */

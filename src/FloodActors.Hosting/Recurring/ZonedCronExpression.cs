@@ -100,7 +100,7 @@ internal sealed class ZonedCronExpression
             ? "Use a name from the IANA database, such as 'Europe/Berlin'."
                 + (OperatingSystem.IsWindows() ? " On Windows, such names need InvariantGlobalization to be off." : "")
             : "The system has no time zone data. Install the package tzdata, or use a container image that has it, "
-                + "such as mcr.microsoft.com/dotnet/aspnet:10.0, or a chiseled or Alpine tag that ends in -extra.";
+                + "such as mcr.microsoft.com/dotnet/aspnet:11.0, or a chiseled or Alpine tag that ends in -extra.";
         throw new ArgumentException(
             $"The recurring job '{job}' has the unknown time zone '{name}'. {advice}", parameter);
     }

@@ -168,8 +168,8 @@ public sealed class CliHelpAndCompletionTests
 
     [Theory]
     [InlineData("/home/me/.dotnet/tools/flood",
-        "/home/me/.dotnet/tools/.store/floodactors.host/1.0.0/floodactors.host/1.0.0/tools/net10.0/any/", "flood")]
-    [InlineData("/usr/bin/dotnet", "/home/me/.nuget/packages/floodactors.host/1.0.0/tools/net10.0/any/",
+        "/home/me/.dotnet/tools/.store/floodactors.host/1.0.0/floodactors.host/1.0.0/tools/net11.0/any/", "flood")]
+    [InlineData("/usr/bin/dotnet", "/home/me/.nuget/packages/floodactors.host/1.0.0/tools/net11.0/any/",
         "dnx FloodActors.Host")]
     [InlineData("/usr/bin/dotnet", "/opt/flood/", "dotnet /opt/flood/FloodActors.Host.dll")]
     [InlineData("/opt/my flood/FloodActors.Host", "/opt/my flood/", "\"/opt/my flood/FloodActors.Host\"")]
@@ -196,7 +196,7 @@ public sealed class CliHelpAndCompletionTests
     {
         using var checkout = new TempFolder();
         var project = Path.Combine(checkout.Path, "src", "FloodActors.Host");
-        var files = Directory.CreateDirectory(Path.Combine(project, "bin", "Release", "net10.0")).FullName + "/";
+        var files = Directory.CreateDirectory(Path.Combine(project, "bin", "Release", "net11.0")).FullName + "/";
         File.WriteAllText(Path.Combine(project, "FloodActors.Host.csproj"), "");
         Assert.Equal(
             "dotnet run --project src/FloodActors.Host -c Release --",

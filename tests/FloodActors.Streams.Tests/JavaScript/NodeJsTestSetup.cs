@@ -16,9 +16,9 @@ internal static class NodeJsTestSetup
     {
         var folder = Path.Combine(Repository.Root, "tests", "javascript");
         var version = (await RunAsync("node", ["--version"], folder)).Trim();
-        if (!int.TryParse(version.TrimStart('v').Split('.')[0], out var major) || major < 20)
+        if (!int.TryParse(version.TrimStart('v').Split('.')[0], out var major) || major < 26)
             throw new InvalidOperationException(
-                $"The JavaScript peers need Node.js 20 or later on the PATH; 'node --version' says '{version}'.");
+                $"The JavaScript peers need Node.js 26 or later on the PATH; 'node --version' says '{version}'.");
         // One test process installs, others that start at the same time wait for it.
         await using var gate = await GateAsync(Path.Combine(folder, ".install.lock"));
         if (!File.Exists(Path.Combine(folder, "node_modules", ".package-lock.json")))
@@ -59,7 +59,7 @@ internal static class NodeJsTestSetup
         catch (System.ComponentModel.Win32Exception e)
         {
             throw new InvalidOperationException(
-                $"'{program}' is not on the PATH: install Node.js 20 or later, "
+                $"'{program}' is not on the PATH: install Node.js 26 or later, "
                 + "which the JavaScript peers of these tests run on.",
                 e);
         }

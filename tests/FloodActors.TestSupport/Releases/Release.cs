@@ -10,9 +10,9 @@ namespace FloodActors.Compatibility;
 public sealed class Release
 {
     /// <summary>
-    /// Part of the cache folder's name. Increment this when the output of <see cref="Build"/> changes.
+    /// Part of the cache folder's name. Increment this when the cached files change.
     /// </summary>
-    private const string Recipe = "2";
+    private const string Recipe = "3";
 
     /// <summary>Long enough for a machine that runs several builds at once.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(20);
@@ -107,7 +107,8 @@ public sealed class Release
             $"-p:PackageOutputPath={packages}", $"-p:Version={Version}", "-p:IsPackable=true", "-p:TrialPack=true",
             "-p:IncludeSymbols=false", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
             "-p:NuGetAudit=false", "-p:Nullable=annotations", "-p:DebugType=none", "-p:EmbedAllSources=false",
-            "-p:GenerateDocumentationFile=false", "-p:EnforceCodeStyleInBuild=false", "-p:PackPrecompiled=false");
+            "-p:GenerateDocumentationFile=false", "-p:EnforceCodeStyleInBuild=false", "-p:PackPrecompiled=false",
+            "-p:RollForward=Major");
         File.Delete(all);
         foreach (var project in Directory.GetDirectories(Path.Combine(source, "src")))
         {
@@ -133,7 +134,7 @@ public sealed class Release
     /// <summary>Returns a cached copy of the release's files, in which its tests can be built.</summary>
     public async Task<string> CheckOutAsync()
     {
-        var folder = Path.Combine(Directory.CreateDirectory(Cache()).FullName, $"{Commit}-tests");
+        var folder = Path.Combine(Directory.CreateDirectory(Cache()).FullName, $"{Commit}-{Recipe}-tests");
         await using var alone = await Lock($"{folder}.lock");
         if (Directory.Exists(folder)) return folder;
         Delete($"{folder}.making");
@@ -155,6 +156,8 @@ public sealed class Release
         await Run(Repository.Root, "git", "archive", "--format=zip", "-o", archive, Commit);
         await ZipFile.ExtractToDirectoryAsync(archive, folder);
         File.Delete(archive);
+        // The release may name an SDK that is no longer installed. The current SDK builds its target framework too.
+        File.Delete(Path.Combine(folder, "global.json"));
     }
 
     private static void Delete(string folder)

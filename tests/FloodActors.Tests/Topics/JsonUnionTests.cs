@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace FloodActors.Tests.Topics;
@@ -7,7 +6,7 @@ namespace FloodActors.Tests.Topics;
 /// <summary>The cases of a union follow the same rules as any other value.</summary>
 public sealed class JsonUnionTests
 {
-    [UnionFact]
+    [Fact]
     public void Union_with_a_case_that_would_lose_data_is_refused()
     {
         Assert.Contains("in reverse order", Refusal<FlagOr<Stack<int>>>());
@@ -16,11 +15,11 @@ public sealed class JsonUnionTests
         static string Refusal<T>() => Assert.Throws<NotSupportedException>(() => FloodCodec.Json<T>()).Message;
     }
 
-    [UnionFact]
+    [Fact]
     public void Derived_value_in_a_union_is_refused() => Assert.Contains(
         "Truck.Load", Assert.Throws<NotSupportedException>(() => Encode(new FlagOr<Vehicle>(new Truck(6, 4)))).Message);
 
-    [UnionFact]
+    [Fact]
     public void Union_of_supported_cases_round_trips()
     {
         AssertRoundTrip<FlagOr<List<int>>[]>("[true,[1,2]]");
@@ -33,7 +32,7 @@ public sealed class JsonUnionTests
             Assert.Equal(json, Encode(FloodCodec.Json<T>().Decode(Encoding.UTF8.GetBytes(json))));
     }
 
-    [UnionFact]
+    [Fact]
     public void Exact_name_wins_in_a_union() => Assert.Equal(
         new Tick("a", 1), FloodCodec.Json<FlagOr<Tick>>().Decode("""{"S":"a","p":1,"P":2}"""u8.ToArray()).Value);
 
@@ -44,18 +43,5 @@ public sealed class JsonUnionTests
         return Encoding.UTF8.GetString(buffer.WrittenSpan);
     }
 
-    [Union]
-    public readonly struct FlagOr<T>
-    {
-        public FlagOr(bool value) => Value = value;
-
-        public FlagOr(T value) => Value = value;
-
-        public object? Value { get; }
-    }
-
-    private sealed class UnionFactAttribute : FactAttribute
-    {
-        public UnionFactAttribute() => Skip = Environment.Version.Major >= 11 ? null : "This test needs .NET 11.";
-    }
+    public union FlagOr<T>(bool, T);
 }

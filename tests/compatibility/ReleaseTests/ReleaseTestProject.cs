@@ -13,7 +13,8 @@ internal sealed class ReleaseTestProject(string projectFile)
 
     public string Name { get; } = Path.GetFileNameWithoutExtension(projectFile);
 
-    private string Built => Path.Combine(_folder, "bin", "Release", "net10.0");
+    /// <summary>The build's output, in a folder that is named after the release's own target framework.</summary>
+    private string Built => Directory.GetDirectories(Path.Combine(_folder, "bin", "Release"), "net*").Single();
 
     /// <summary>A copy with the current assemblies. It is in the checkout, where tests look for their files.</summary>
     private string Upgraded => Path.Combine(_folder, "bin", "Release", "upgraded");
@@ -30,10 +31,10 @@ internal sealed class ReleaseTestProject(string projectFile)
     public async Task<List<TestResult>> JudgeAsync(Release release, string filter)
     {
         await using var alone = await Release.Lock($"{projectFile}.lock");
-        if (!File.Exists(Path.Combine(Built, $"{Name}.dll")))
+        if (!Directory.Exists(Path.Combine(_folder, "bin")) || !File.Exists(Path.Combine(Built, $"{Name}.dll")))
             await Release.Run(
                 _folder, "dotnet", "build", "-c", "Release", "-v:q", "-p:RunAnalyzers=false", "-p:NuGetAudit=false",
-                "-p:TreatWarningsAsErrors=false");
+                "-p:TreatWarningsAsErrors=false", "-p:RollForward=Major");
         var expected = await ListAsync(filter);
         if (expected.Count == 0) return [];
         Upgrade();
