@@ -48,8 +48,10 @@ public sealed class SqlServerTests : OutboxTest
         await MatchesAsync(
             @"^UPDATE .*KeptBy.*Error.* WITH \(FORCESEEK\) WHERE .* IN \(",
             table.KeepAsync(batch, 1, "error", default));
+        // EF Core generates this statement, and version 11 adds the prefix.
         await MatchesAsync(
-            @"^UPDATE .*Header.* WHERE \[f\].\[Id\] = @", table.TryRewriteAsync(batch[0], default, [], [], default));
+            @"^(SET NOCOUNT OFF; )?UPDATE .*Header.* WHERE \[f\].\[Id\] = @",
+            table.TryRewriteAsync(batch[0], default, [], [], default));
         await MatchesAsync(@"COUNT_BIG.*MIN\(.* GROUP BY \[\w+\].\[Key\]$", table.MeasureAsync(false, default));
         await MatchesAsync(@"^SELECT .* FROM \[FloodOutboxIdentity\]", table.GetIdentityAsync(default));
 

@@ -42,6 +42,8 @@ public sealed partial class LicenceTests
         ["Microsoft.Identity.Client.NativeInterop"] = "Microsoft Software License Terms",
         // COPYING.LESSER in github.com/zeromq/netmq, which adds an exception for linking.
         ["NetMQ"] = "LGPL-3.0 with a linking exception",
+        // LICENSE.txt in the package.
+        ["SQLite"] = "Public domain",
         // license.txt of github.com/xunit/xunit: "Licensed under the Apache License, Version 2.0".
         ["xunit.abstractions"] = "Apache-2.0",
     };

@@ -56,7 +56,7 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
     }
 
     [Fact]
-    public async Task Restore_for_an_older_target_framework_reports_that_each_package_requires_NET_11()
+    public async Task Restore_for_an_older_target_framework_reports_that_each_package_requires_NET_10()
     {
         var folder = packages.NewFolder("net8");
         WriteProject(folder, "Microsoft.NET.Sdk", "net8.0", packages.Libraries.Select(package => package.Id));
@@ -64,8 +64,8 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
         var (exitCode, output) = await packages.TryRunAsync(
             folder, "dotnet", "restore", "-p:DisableImplicitFrameworkReferences=true");
         Assert.NotEqual(0, exitCode);
-        Assert.All(packages.Libraries, package => Assert.Contains(
-            $"Package {package.Id} {RepositoryLayout.Version} supports: net11.0", output, StringComparison.Ordinal));
+        Assert.All(packages.Libraries, package => Assert.Matches(
+            $@"Package {package.Id} {RepositoryLayout.Version} supports:.*\n.*- net10\.0.*\n.*- net11\.0", output));
     }
 
     private static void WriteProject(string folder, string sdk, string framework, IEnumerable<string> ids) =>

@@ -23,8 +23,12 @@ public sealed class NuGetFeedFixture : InFolder, IAsyncLifetime
         foreach (var package in new DirectoryInfo(Dotnet.UserPackageCache).GetDirectories()
             .Where(package => !package.Name.StartsWith("FloodActors", StringComparison.OrdinalIgnoreCase)))
             Directory.CreateSymbolicLink(Path.Combine(ThirdParty, package.Name), package.FullName);
+        var userCache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? "";
         await Dotnet.RunAsync(
-            Repository.Root, Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? "",
+            Repository.Root, userCache, "dotnet", "msbuild", "tests/FloodActors.Packages.Tests", "-m", "-nologo",
+            "-v:q", "-t:BuildLibrariesForNet10", $"-p:Configuration={RepositoryLayout.Configuration}");
+        await Dotnet.RunAsync(
+            Repository.Root, userCache,
             "dotnet", "pack", "FloodActors.sln", "--no-build", "-c", RepositoryLayout.Configuration, "-o", Feed,
             "--nologo",
             "-p:TrialPack=true");

@@ -38,10 +38,13 @@ internal sealed class NuGetPackageContents
             && Path.GetFileName(name).StartsWith("FloodActors", StringComparison.Ordinal)
             && name.EndsWith(".dll", StringComparison.Ordinal));
 
-    /// <summary>The dependencies by package id, with the version range as written in the nuspec.</summary>
+    /// <summary>
+    /// The dependencies by package id, with the version range as written in the nuspec. This throws if the ranges
+    /// differ between target frameworks.
+    /// </summary>
     public IReadOnlyDictionary<string, string> Dependencies =>
         Nuspec.Descendants().Where(e => e.Name.LocalName == "dependency")
-            .ToDictionary(e => e.Attribute("id")!.Value, e => e.Attribute("version")!.Value);
+            .Select(e => (e.Attribute("id")!.Value, e.Attribute("version")!.Value)).Distinct().ToDictionary();
 
     public string Text(string file) => Encoding.UTF8.GetString(Files[file]);
 

@@ -30,8 +30,8 @@ public sealed class PackageComparisonTests(NuGetFeedFixture packages)
             var today = Path.Combine(packages.Feed, $"{id}.{RepositoryLayout.Version}.nupkg");
             Assert.True(File.Exists(today), $"The package {id} is gone.");
             Assert.Subset(LibrariesIn(today), LibrariesIn(package));
-            await ExtractAssemblies(package, earlier);
-            await ExtractAssemblies(today, current);
+            await ExtractAssemblies(package, LibrariesIn(package), earlier);
+            await ExtractAssemblies(today, LibrariesIn(package), current);
         }
         // The old and new assemblies are compared against the same third-party assemblies.
         var others = $"{AppContext.BaseDirectory},{Path.GetDirectoryName(typeof(object).Assembly.Location)}";
@@ -60,10 +60,10 @@ public sealed class PackageComparisonTests(NuGetFeedFixture packages)
         ];
     }
 
-    private static async Task ExtractAssemblies(string package, string folder)
+    private static async Task ExtractAssemblies(string package, HashSet<string> paths, string folder)
     {
         using var zip = await ZipFile.OpenReadAsync(package);
-        foreach (var entry in LibrariesIn(package).Select(path => zip.GetEntry(path)!))
+        foreach (var entry in paths.Select(path => zip.GetEntry(path)!))
             await entry.ExtractToFileAsync(Path.Combine(folder, entry.Name));
     }
 }

@@ -99,8 +99,9 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
     /// <summary>Builds and runs the current samples once for all tests, and returns their folder.</summary>
     private Task<string> RunCurrentSamples() => s_currentSamples ??= Run(Repository.Root, "samples", s_programs);
 
+    /// <summary>Finds a sample's assembly, in a folder that is named after the sample's target framework.</summary>
     private static string ProgramOf(string folder, string sample) =>
-        Path.Combine(folder, sample, "bin/Release/net11.0", $"{sample}.dll");
+        Path.Combine(Directory.GetDirectories(Path.Combine(folder, sample, "bin/Release")).Single(), $"{sample}.dll");
 
     private Task<string> TestAsync(string project) =>
         packages.RunAsync(project, "dotnet", "test", "--no-build", "-c", "Release");
@@ -119,9 +120,9 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(file, copy);
         }
-        // UPGRADING.md tells users to change the target framework. Nothing else in an earlier sample changes.
+        // An earlier sample targets a runtime that may not be installed.
         await packages.BuildAllAsync(
-            folder, $"-p:FloodActorsVersion={RepositoryLayout.Version}", "-p:TargetFramework=net11.0");
+            folder, $"-p:FloodActorsVersion={RepositoryLayout.Version}", "-p:RollForward=Major");
         return folder;
     }
 

@@ -139,8 +139,7 @@ internal static class JsonRoundTripValidator
             {
                 JsonTypeInfoKind.Object => FindObjectDefect(contract, path),
                 JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary => FindCollectionDefect(contract, path),
-                JsonTypeInfoKind.Union => contract.UnionCases
-                    .Select(one => FindDefect(one.CaseType, $"({one.CaseType.Name}){path}"))
+                JsonUnions.Kind => JsonUnions.CasesOf(contract).Select(one => FindDefect(one, $"({one.Name}){path}"))
                     .FirstOrDefault(defect => defect is not null),
                 _ => null,
             };

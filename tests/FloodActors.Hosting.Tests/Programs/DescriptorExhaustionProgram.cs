@@ -14,6 +14,7 @@ internal static class DescriptorExhaustionProgram
         // Warm up first, because .NET also needs descriptors to open the console and to load assemblies.
         Console.WriteLine("begins");
         await Start("akka.remote.dot-netty.tcp.flood.threads = off").Terminate();
+        await StartAllPoolThreads();
         List<FileStream> files = [];
         try
         {
@@ -36,6 +37,18 @@ internal static class DescriptorExhaustionProgram
         Console.WriteLine(refusal is null ? "started without descriptors" : $"refused: {refusal}");
         await Start("").Terminate();
         Console.WriteLine("started");
+    }
+
+    /// <summary>
+    /// Fixes the thread pool's size, and starts all its threads. Starting a thread needs a descriptor, and the pool
+    /// aborts the process if that fails.
+    /// </summary>
+    private static async Task StartAllPoolThreads()
+    {
+        const int count = 8;
+        Assert.True(ThreadPool.SetMinThreads(count, count) && ThreadPool.SetMaxThreads(count, count));
+        using var barrier = new Barrier(count);
+        await Task.WhenAll(Enumerable.Range(0, count).Select(_ => Task.Run(() => barrier.SignalAndWait())));
     }
 
     private static ActorSystem Start(string hocon)
