@@ -22,6 +22,13 @@ public sealed partial class ContentTests(NuGetFeedFixture packages)
     });
 
     [Fact]
+    public void Tool_has_SQLite_only_for_the_operating_systems_on_which_it_runs() => Assert.Equal(
+        ["linux", "osx", "win"],
+        packages.All.Single(package => package.IsTool).Files.Keys
+            .Select(file => Regex.Match(file, "/runtimes/([a-z]+).*e_sqlite3")).Where(match => match.Success)
+            .Select(match => match.Groups[1].Value).Distinct().Order(StringComparer.Ordinal));
+
+    [Fact]
     public void Every_package_has_description_author_version_and_repository_metadata() =>
         Assert.All(packages.All, package =>
         {
