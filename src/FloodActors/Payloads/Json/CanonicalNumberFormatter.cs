@@ -146,7 +146,7 @@ internal static class CanonicalNumberFormatter
     /// <summary>
     /// Formats the shortest text that round-trips, working around a bug in .NET 10.
     /// <para>
-    /// For 2^-25 and 2^-957, .NET produces 16 digits that parse as the next lower double. It overlooks that the gap
+    /// For 2^-25 and 2^-958, .NET produces 16 digits that parse as the next lower double. It overlooks that the gap
     /// between doubles is narrower below a power of two than above it.
     /// </para>
     /// <para>

@@ -22,7 +22,7 @@ public class CanonicalNumberFormatterTests(ITestOutputHelper output)
 
     [Theory]
     [InlineData(0x3E60000000000000, "2.9802322387695312e-8")] // 2 to the -25th
-    [InlineData(0x0410000000000000, "4.1045368012983762e-289")] // 2 to the -957th
+    [InlineData(0x0410000000000000, "4.1045368012983762e-289")] // 2 to the -958th
     [InlineData(0x3D30000000000000, "5.684341886080802e-14")] // a tie between two 16-digit texts
     [InlineData(0x0010000000000000, "2.2250738585072014e-308")]
     [InlineData(0x000FFFFFFFFFFFFF, "2.225073858507201e-308")]
@@ -101,7 +101,7 @@ public class CanonicalNumberFormatterTests(ITestOutputHelper output)
     public void Double_in_a_JsonNode_round_trips()
     {
         var codec = new PayloadCodec(new PayloadOptions(ContentHash.XxHash128, 1 << 20, 64, []));
-        double[] values = [Math.ScaleB(1, -25), -Math.ScaleB(1, -957), 0.1, 1e21, -0.0];
+        double[] values = [Math.ScaleB(1, -25), -Math.ScaleB(1, -957), -Math.ScaleB(1, -958), 0.1, 1e21, -0.0];
         JsonNode[] nodes = [
             new JsonArray([.. values.Select(v => JsonValue.Create(v))]),
             new JsonObject { ["a"] = new JsonArray([.. values.Select(v => JsonValue.Create(v))]) }];
