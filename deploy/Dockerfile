@@ -5,7 +5,7 @@
 FROM mcr.microsoft.com/dotnet/sdk:11.0 AS build
 WORKDIR /repository
 COPY global.json Directory.Build.props Directory.Build.targets ./
-COPY Directory.Packages.props Directory.Packages.Newest.props ./
+COPY Directory.Packages.props ./
 COPY LICENSE THIRD-PARTY-NOTICES.md ./
 COPY src/ src/
 # Compiled ahead of time (ReadyToRun), a node uses about a third less CPU during startup.

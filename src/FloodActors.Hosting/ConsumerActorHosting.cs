@@ -94,7 +94,7 @@ public static class ConsumerActorHosting
     /// <summary>Returns a function that tells how much of the host's shutdown time is left for draining.</summary>
     private static Func<TimeSpan> DrainTime(ActorSystem system, Flood flood)
     {
-        var total = HostOptionsReader.ShutdownTimeout(HostedFloodRegistry.ServicesOf(system));
+        var total = HostedFloodRegistry.ServicesOf(system).HostOptions.ShutdownTimeout;
         if (total < TimeSpan.Zero || total > LongestDrain) total = LongestDrain;
         var reserve = TimeSpan.FromTicks(Math.Min((flood.Settings.LeaveTimeout + StopMargin).Ticks, total.Ticks / 2));
         // Measure the time since shutdown began, because hosted services that stop earlier use up part of the timeout.

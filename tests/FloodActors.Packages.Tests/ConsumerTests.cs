@@ -13,7 +13,7 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
     /// <summary>EF Core and FusionCache themselves require version 10 of the Microsoft.Extensions packages.</summary>
     private static readonly string[] s_onExtensions10 = ["FloodActors.EntityFrameworkCore", "FloodActors.FusionCache"];
 
-    /// <summary>The only packages that may depend on Akka.Hosting, which requires Microsoft.Extensions 9.</summary>
+    /// <summary>The only packages that may depend on Akka.Hosting and the .NET host.</summary>
     private static readonly string[] s_hosting =
         ["FloodActors.AspNetCore", "FloodActors.Hosting", "FloodActors.PubSub.Hosting"];
 
@@ -24,15 +24,6 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
         ("Microsoft.Extensions.DependencyInjection.Abstractions", "6.0.0"),
         ("Microsoft.Extensions.Logging", "6.0.0"),
         ("Microsoft.Extensions.ObjectPool", "6.0.36"),
-        ("System.IO.Hashing", "8.0.0"),
-    ];
-
-    private static readonly (string Id, string Version)[] s_olderHostingDependencies =
-    [
-        ("Google.Protobuf", "3.26.1"),
-        ("Microsoft.Extensions.Hosting.Abstractions", "9.0.0"),
-        ("Microsoft.Extensions.Logging.Abstractions", "9.0.0"),
-        ("OpenTelemetry.Api", "1.15.3"),
     ];
 
     [Fact]
@@ -99,44 +90,11 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
     }
 
     [Fact]
-    public async Task README_code_compiles_against_the_packages_with_older_third_party_packages()
-    {
-        var folder = packages.NewFolder("readme");
-        WriteProject(
-            folder, packages.Libraries.Where(package => !s_onExtensions10.Contains(package.Id)),
-            s_olderHostingDependencies);
-        ReadmeCodeExtractor.Write(Repository.Root, folder);
-        foreach (var id in s_onExtensions10) File.Delete(Path.Combine(folder, $"{id}.cs"));
-        await packages.RunAsync(folder, "dotnet", "build", "--nologo", "-v", "q");
-    }
-
-    [Fact]
     public async Task README_code_compiles_against_all_packages()
     {
         var folder = packages.NewFolder("readme-all");
         WriteProject(folder, packages.Libraries, []);
         ReadmeCodeExtractor.Write(Repository.Root, folder);
-        await packages.RunAsync(folder, "dotnet", "build", "--nologo", "-v", "q");
-    }
-
-    /// <summary>Keeps source compatibility with builds before 0.1.0.</summary>
-    [Fact]
-    public async Task Simulator_is_available_through_the_TestKit_package_and_namespace()
-    {
-        var folder = packages.NewFolder("simulator");
-        WriteProject(folder, packages.Libraries.Where(package => package.Id == "FloodActors.TestKit"), []);
-        File.WriteAllText(Path.Combine(folder, "Earlier.cs"), """
-            using FloodActors.TestKit;
-            using FloodActors.TestKit.Simulation;
-
-            namespace Earlier;
-
-            public static class Program
-            {
-                public static SimulationReport Run(FloodProbe? _ = null) =>
-                    Simulator.Run(new SimulationOptions { Topology = Topology.Ring(3) });
-            }
-            """);
         await packages.RunAsync(folder, "dotnet", "build", "--nologo", "-v", "q");
     }
 
@@ -168,7 +126,7 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
         File.WriteAllText(Path.Combine(folder, "Consumer.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
-                <TargetFramework>net10.0</TargetFramework>
+                <TargetFramework>net11.0</TargetFramework>
                 <Nullable>enable</Nullable>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <TreatWarningsAsErrors>true</TreatWarningsAsErrors>

@@ -17,11 +17,14 @@ public sealed class DependencyTests(NuGetFeedFixture packages)
     [Fact]
     public void Package_requires_the_minimum_versions_that_it_is_built_against()
     {
-        var lowest = XDocument.Load(Repository.PathOf("Directory.Packages.props")).Descendants("PackageVersion")
+        var central = XDocument.Load(Repository.PathOf("Directory.Packages.props")).Descendants("PackageVersion")
             .ToDictionary(e => e.Attribute("Include")!.Value, e => e.Attribute("Version")!.Value);
+        // The project files give the reasons for these lower minimums.
+        central["Microsoft.EntityFrameworkCore.Relational"] = "10.0.0";
+        central["Microsoft.Extensions.Hosting"] = "11.0.0";
         Assert.All(packages.Libraries, package => Assert.All(package.Dependencies, dependency =>
             Assert.Equal(
-                Plain(lowest.GetValueOrDefault(dependency.Key, RepositoryLayout.Version)), Plain(dependency.Value))));
+                Plain(central.GetValueOrDefault(dependency.Key, RepositoryLayout.Version)), Plain(dependency.Value))));
 
         static string Plain(string range) => range.Replace(" ", "", StringComparison.Ordinal).Trim('[', ']');
     }

@@ -24,6 +24,16 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
         await packages.RunAsync(folder, "dotnet", "build", "--nologo", "-v", "q");
     }
 
+    [Fact]
+    public async Task Worker_template_of_the_SDK_builds_with_the_hosting_package()
+    {
+        var folder = packages.NewFolder("worker");
+        await packages.RunAsync(folder, "dotnet", "new", "worker", "--no-restore");
+        await packages.RunAsync(
+            folder, "dotnet", "add", "package", "FloodActors.Hosting", "--version", RepositoryLayout.Version);
+        await packages.RunAsync(folder, "dotnet", "build", "--nologo", "-v", "q");
+    }
+
     [ToolFact("bash")]
     public async Task Installation_commands_of_the_README_work_with_an_empty_home_folder_and_package_cache()
     {
@@ -56,16 +66,16 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
     }
 
     [Fact]
-    public async Task Restore_for_an_older_target_framework_reports_that_each_package_requires_NET_10()
+    public async Task Restore_for_an_older_target_framework_reports_that_each_package_requires_NET_11()
     {
-        var folder = packages.NewFolder("net8");
-        WriteProject(folder, "Microsoft.NET.Sdk", "net8.0", packages.Libraries.Select(package => package.Id));
-        // Without framework references, the restore needs no targeting pack for .NET 8.
+        var folder = packages.NewFolder("net10");
+        WriteProject(folder, "Microsoft.NET.Sdk", "net10.0", packages.Libraries.Select(package => package.Id));
+        // Without framework references, the restore needs no targeting pack for .NET 10.
         var (exitCode, output) = await packages.TryRunAsync(
             folder, "dotnet", "restore", "-p:DisableImplicitFrameworkReferences=true");
         Assert.NotEqual(0, exitCode);
         Assert.All(packages.Libraries, package => Assert.Matches(
-            $@"Package {package.Id} {RepositoryLayout.Version} supports:.*\n.*- net10\.0.*\n.*- net11\.0", output));
+            $@"Package {package.Id} {RepositoryLayout.Version} supports: net11\.0", output));
     }
 
     private static void WriteProject(string folder, string sdk, string framework, IEnumerable<string> ids) =>

@@ -25,9 +25,6 @@ public sealed class NuGetFeedFixture : InFolder, IAsyncLifetime
             Directory.CreateSymbolicLink(Path.Combine(ThirdParty, package.Name), package.FullName);
         var userCache = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? "";
         await Dotnet.RunAsync(
-            Repository.Root, userCache, "dotnet", "msbuild", "tests/FloodActors.Packages.Tests", "-m", "-nologo",
-            "-v:q", "-t:BuildLibrariesForNet10", $"-p:Configuration={RepositoryLayout.Configuration}");
-        await Dotnet.RunAsync(
             Repository.Root, userCache,
             "dotnet", "pack", "FloodActors.sln", "--no-build", "-c", RepositoryLayout.Configuration, "-o", Feed,
             "--nologo",

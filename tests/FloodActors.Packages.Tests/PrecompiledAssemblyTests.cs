@@ -13,13 +13,10 @@ public sealed class PrecompiledAssemblyTests(NuGetFeedFixture packages)
     public void Package_has_an_image_of_its_own_assembly(string id)
     {
         var files = packages.All.Single(package => package.Id == id).Files;
-        Assert.All(["net10.0", "net11.0"], framework =>
-        {
-            var assembly = Inspect(files[$"lib/{framework}/{id}.dll"]);
+        var assembly = Inspect(files[$"lib/net11.0/{id}.dll"]);
 
-            Assert.False(assembly.IsPrecompiled);
-            Assert.Equal((true, assembly.ModuleId), Inspect(files[$"runtimes/linux-x64/lib/{framework}/{id}.dll"]));
-        });
+        Assert.False(assembly.IsPrecompiled);
+        Assert.Equal((true, assembly.ModuleId), Inspect(files[$"runtimes/linux-x64/lib/net11.0/{id}.dll"]));
     }
 
     [Fact]

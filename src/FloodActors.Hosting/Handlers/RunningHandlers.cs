@@ -44,7 +44,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     /// <summary>The host that <see cref="HandlerStoppingHost"/> decorates, or else the registered one.</summary>
     public IHost? Host { get => field ?? services.GetService<IHost>(); set; }
 
-    public bool ServicesStopConcurrently => HostOptionsReader.ServicesStopConcurrently(services);
+    public bool ServicesStopConcurrently => services.HostOptions.ServicesStopConcurrently;
 
     public IHostedService? WebServer =>
         HostedServices.LastOrDefault(service => service.GetType().Name == OrderedHostedService.WebServerTypeName);
@@ -150,7 +150,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     public async Task DrainWithReserveAsync(StopHandler drain, CancellationToken hostDeadline)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(hostDeadline);
-        var left = HostOptionsReader.ShutdownTimeout(services) - _sinceStop.Elapsed; // negative if there is no timeout
+        var left = services.HostOptions.ShutdownTimeout - _sinceStop.Elapsed; // negative if there is no timeout
         if (left > TimeSpan.Zero) deadline.CancelAfter(left > 2 * ServiceReserve ? left - ServiceReserve : left / 2);
         await drain(deadline.Token).ConfigureAwait(false);
     }

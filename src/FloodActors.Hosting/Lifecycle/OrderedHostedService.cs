@@ -15,7 +15,7 @@ internal abstract class OrderedHostedService(IServiceProvider services, bool sto
     /// <summary>The name of ASP.NET Core's hosted service, whose type is internal to that framework.</summary>
     public const string WebServerTypeName = "GenericWebHostService";
 
-    private readonly bool _stopsLast = stopsLast || HostOptionsReader.ServicesStopConcurrently(services);
+    private readonly bool _stopsLast = stopsLast || services.HostOptions.ServicesStopConcurrently;
 
     protected RunningHandlers Handlers { get; } = services.GetRequiredService<RunningHandlers>();
 

@@ -82,7 +82,7 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
     {
         if (reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray)) return;
         var shape = ShapeOf(type);
-        if (shape.Contract.Kind == JsonUnions.Kind && shape.UnionCases[reader.TokenType].ToList() is [var only])
+        if (shape.Contract.Kind == JsonTypeInfoKind.Union && shape.UnionCases[reader.TokenType].ToList() is [var only])
             shape = ShapeOf(only);
         if (shape.Contract.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)
         {
@@ -227,8 +227,8 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
         public bool HasExtensionData { get; }
 
         /// <summary>The cases of a union that are objects or arrays, by their first token.</summary>
-        public ILookup<JsonTokenType, Type> UnionCases => field ??= JsonUnions.CasesOf(Contract).ToLookup(type =>
-            Contract.Options.GetTypeInfo(type).Kind switch
+        public ILookup<JsonTokenType, Type> UnionCases => field ??= Contract.UnionCases.Select(one => one.CaseType)
+            .ToLookup(type => Contract.Options.GetTypeInfo(type).Kind switch
             {
                 JsonTypeInfoKind.Object or JsonTypeInfoKind.Dictionary => JsonTokenType.StartObject,
                 JsonTypeInfoKind.Enumerable => JsonTokenType.StartArray,

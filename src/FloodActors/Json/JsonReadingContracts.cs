@@ -135,7 +135,7 @@ internal static class JsonReadingContracts
     /// </summary>
     private static void RefuseDependenceOnOptions(JsonTypeInfo type)
     {
-        if (type.Type.IsAssignableTo(typeof(JsonNode)) || type.Kind == JsonUnions.Kind
+        if (type.Type.IsAssignableTo(typeof(JsonNode)) || type.Kind == JsonTypeInfoKind.Union
             || type.Properties.Select(property => property.CustomConverter).Append(type.Converter)
                 .Any(converter => converter is not null && converter.GetType().Assembly != typeof(JsonNode).Assembly))
             throw new InvalidOperationException($"{type.Type} depends on the options that it is read with.");

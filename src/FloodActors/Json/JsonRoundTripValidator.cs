@@ -139,7 +139,8 @@ internal static class JsonRoundTripValidator
             {
                 JsonTypeInfoKind.Object => FindObjectDefect(contract, path),
                 JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary => FindCollectionDefect(contract, path),
-                JsonUnions.Kind => JsonUnions.CasesOf(contract).Select(one => FindDefect(one, $"({one.Name}){path}"))
+                JsonTypeInfoKind.Union => contract.UnionCases
+                    .Select(one => FindDefect(one.CaseType, $"({one.CaseType.Name}){path}"))
                     .FirstOrDefault(defect => defect is not null),
                 _ => null,
             };

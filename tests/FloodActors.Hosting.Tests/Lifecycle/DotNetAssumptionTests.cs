@@ -34,19 +34,6 @@ public sealed class DotNetAssumptionTests
     }
 
     [Fact]
-    public void Host_options_are_found_by_name()
-    {
-        using var services = new ServiceCollection().Configure<HostOptions>(options =>
-        {
-            options.ShutdownTimeout = TimeSpan.FromSeconds(77);
-            options.ServicesStopConcurrently = true;
-        }).BuildServiceProvider();
-
-        Assert.Equal(TimeSpan.FromSeconds(77), HostOptionsReader.ShutdownTimeout(services));
-        Assert.True(HostOptionsReader.ServicesStopConcurrently(services));
-    }
-
-    [Fact]
     public void Web_server_is_found_by_name_and_is_registered_last()
     {
         var builder = CreateWebBuilder();

@@ -6,8 +6,7 @@ namespace FloodActors.Payloads;
 /// Formats numbers as RFC 8785 requires, which is how ECMAScript prints the nearest double (ECMA-262,
 /// Number::toString).
 /// <para>
-/// .NET supplies the digits, and this class places the decimal point and the exponent. <see cref="FormatRoundTrip"/>
-/// corrects the two doubles for which .NET's digits are wrong.
+/// .NET supplies the digits, and this class places the decimal point and the exponent.
 /// </para>
 /// </summary>
 internal static class CanonicalNumberFormatter
@@ -115,7 +114,8 @@ internal static class CanonicalNumberFormatter
     private static int ShortestDigits(double positive, Span<byte> digits, out int n)
     {
         Span<byte> text = stackalloc byte[MaxLength];
-        text = text[..FormatRoundTrip(positive, text)];
+        positive.TryFormat(text, out var length, "R", CultureInfo.InvariantCulture);
+        text = text[..length];
         var exponent = 0;
         var e = text.IndexOf((byte)'E');
         if (e >= 0)
@@ -141,26 +141,6 @@ internal static class CanonicalNumberFormatter
         while (k > 1 && digits[k - 1] == '0')
             k--;
         return k;
-    }
-
-    /// <summary>
-    /// Formats the shortest text that round-trips, working around a bug in .NET 10.
-    /// <para>
-    /// For 2^-25 and 2^-958, .NET produces 16 digits that parse as the next lower double. It overlooks that the gap
-    /// between doubles is narrower below a power of two than above it.
-    /// </para>
-    /// <para>
-    /// The text of every power of two is therefore parsed again, and replaced by 17 digits if it does not round-trip.
-    /// </para>
-    /// </summary>
-    private static int FormatRoundTrip(double positive, Span<byte> text)
-    {
-        const long mantissa = (1L << 52) - 1;
-        positive.TryFormat(text, out var length, "R", CultureInfo.InvariantCulture);
-        var isPowerOfTwo = (BitConverter.DoubleToInt64Bits(positive) & mantissa) == 0;
-        if (isPowerOfTwo && double.Parse(text[..length], NumberStyles.Float, CultureInfo.InvariantCulture) != positive)
-            positive.TryFormat(text, out length, "E16", CultureInfo.InvariantCulture);
-        return length;
     }
 
     /// <summary>
