@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using FloodActors.Cluster;
 using FloodActors.Discovery;
 using Microsoft.Extensions.Configuration;
@@ -53,10 +52,6 @@ public class FloodHostingOptions
     /// flood with <c>flood peers</c>, <c>stats</c>, <c>keys</c> and <c>get</c>.
     /// </summary>
     public bool AdminSocket { get; set; } = true;
-
-    /// <summary>The former name of <see cref="AdminSocket"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool Commands { get => AdminSocket; set => AdminSocket = value; }
 
     /// <summary>
     /// The number of connected peers that the health check <c>flood-ready</c> requires. With fewer peers the check is

@@ -97,7 +97,7 @@ public sealed partial class FloodNetwork
     /// Returns the messages that catch-up need not send to a restarted node: those that existed before the node
     /// stopped, and are beyond <c>capacity</c>. Nodes with stores exchange their whole history.
     /// </summary>
-    private IEnumerable<MessageId> BeyondCatchUp(FloodNode node)
+    private IEnumerable<MessageId> BeyondCatchUp(FloodTestNode node)
     {
         if (_nodes.All(other => other.Flood.Settings is { StorePath.Length: > 0, Topics.Count: 0 })) return [];
         return _logEnds.Where(log => log.Stopped == node.Index)
@@ -115,7 +115,7 @@ public sealed partial class FloodNetwork
 
     private static long VersionOf(FloodMessage message) => MessageHeader.VersionOf(message.Header!, out _);
 
-    private static void Describe(StringBuilder text, FloodNode node, string what, List<FloodMessage> messages, int all)
+    private static void Describe(StringBuilder text, FloodTestNode node, string what, List<FloodMessage> messages, int all)
     {
         if (messages.Count == 0) return;
         text.Append(text.Length > 0 ? "; " : "")

@@ -66,7 +66,7 @@ public sealed partial class FloodNetwork
         return StartAgainAsync(index, NewStorePath(index), cancellation);
     }
 
-    private async Task KillNodeAsync(FloodNode node)
+    private async Task KillNodeAsync(FloodTestNode node)
     {
         node.IsStopped = true;
         node.System.Stop(node.Flood.Actor);
@@ -95,7 +95,7 @@ public sealed partial class FloodNetwork
     /// Makes every running node close its link to a stopped node as timed out, and stop redialling it. Another test may
     /// reuse the stopped node's port, and a restarted node must get only the links that the test defines.
     /// </summary>
-    private async Task DropLinksToAsync(FloodNode stopped)
+    private async Task DropLinksToAsync(FloodTestNode stopped)
     {
         foreach (var node in Running.Where(node => !node.Flood.Completion.IsCompleted).ToList())
         {
@@ -115,7 +115,7 @@ public sealed partial class FloodNetwork
     private string NewStorePath(int index) => _storeFolder is null
         ? "" : Path.Combine(_storeFolder, $"n{index}-{Interlocked.Increment(ref _storeCount)}.db");
 
-    private async Task<FloodNode> StartNodeAsync(int index, string storePath)
+    private async Task<FloodTestNode> StartNodeAsync(int index, string storePath)
     {
         _storePaths[index] = storePath;
         var system = _sharedSystem ?? ActorSystem.Create(
@@ -124,7 +124,7 @@ public sealed partial class FloodNetwork
         var floodName = _sharedSystem is null ? Flood.DefaultName : $"net{_number}-n{index}";
         try
         {
-            var node = new FloodNode(index, system, callbacks => Flood.Start(system, callbacks, Configure, floodName));
+            var node = new FloodTestNode(index, system, callbacks => Flood.Start(system, callbacks, Configure, floodName));
             if (node.Flood.Settings.StorePath.Length > 0) await node.RecordRecoveredAsync().ConfigureAwait(false);
             return node;
         }

@@ -25,7 +25,7 @@ public sealed partial class FloodNetwork : IAsyncDisposable
     private readonly ActorSystem? _sharedSystem; // null if each node has its own
     private readonly FloodNetworkOptions _options;
     private readonly string? _storeFolder;
-    private readonly List<FloodNode> _nodes = [];
+    private readonly List<FloodTestNode> _nodes = [];
     private readonly HashSet<(int A, int B)> _partitionedLinks = [];
 
     /// <summary>
@@ -43,10 +43,10 @@ public sealed partial class FloodNetwork : IAsyncDisposable
     public Topology Topology { get; }
 
     /// <summary>The nodes, in the topology's order.</summary>
-    public IReadOnlyList<FloodNode> Nodes => _nodes;
+    public IReadOnlyList<FloodTestNode> Nodes => _nodes;
 
     /// <summary>Gets a node by its index. Restarting or replacing the node creates a new object.</summary>
-    public FloodNode this[int index] => _nodes[index];
+    public FloodTestNode this[int index] => _nodes[index];
 
     /// <summary>
     /// Starts all nodes in one actor system, as floods with names. This is fast, because it needs no sockets. Completes
@@ -195,7 +195,7 @@ public sealed partial class FloodNetwork : IAsyncDisposable
 
     private static (int A, int B) Ordered(int a, int b) => (Math.Min(a, b), Math.Max(a, b));
 
-    private static async Task EndLinksAsync(FloodNode node)
+    private static async Task EndLinksAsync(FloodTestNode node)
     {
         // A flood that the test has already stopped has no links and does not respond.
         if (node.Flood.Completion.IsCompleted) return;
@@ -206,11 +206,11 @@ public sealed partial class FloodNetwork : IAsyncDisposable
             () => $"{node.Name} still has links").ConfigureAwait(false);
     }
 
-    private IEnumerable<FloodNode> Running => _nodes.Where(node => !node.IsStopped);
+    private IEnumerable<FloodTestNode> Running => _nodes.Where(node => !node.IsStopped);
 
     private Task LinkAllAsync() => Task.WhenAll(Topology.Links.Select(link => LinkAsync(link.A, link.B)));
 
-    private static async Task<bool> IsLinkedAsync(FloodNode node, FloodNode peer) =>
+    private static async Task<bool> IsLinkedAsync(FloodTestNode node, FloodTestNode peer) =>
         (await node.Flood.PeersAsync().ConfigureAwait(false)).Any(p => p.Id == peer.Name && p.Connected);
 
     private static async Task EventuallyAsync(Func<Task<bool>> holds, Func<string> otherwise, TimeSpan? within = null)

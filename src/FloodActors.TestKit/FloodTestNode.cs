@@ -5,12 +5,12 @@ using FloodActors.Nodes;
 namespace FloodActors.TestKit;
 
 /// <summary>A node of a <see cref="FloodNetwork"/> that records all events of its flood.</summary>
-public abstract class FloodTestNode
+public sealed class FloodTestNode
 {
     private readonly ConcurrentQueue<FloodEvent> _events = new();
     private IReadOnlyList<FloodMessage> _recovered = [];
 
-    private protected FloodTestNode(int index, ActorSystem system, Func<FloodCallbacks, Flood> start)
+    internal FloodTestNode(int index, ActorSystem system, Func<FloodCallbacks, Flood> start)
     {
         Index = index;
         System = system;

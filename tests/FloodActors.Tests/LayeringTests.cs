@@ -74,9 +74,9 @@ public sealed class LayeringTests
     {
         foreach (var file in FilesOfTheProtocol())
         {
-            // Public types and the types kept for backward compatibility are in the root namespace.
+            // Public types are in the root namespace.
             var folder = Path.GetRelativePath(Path.Combine(Sources, "FloodActors.Protocol"), file).Split('/', '\\')[0];
-            var isForUsers = folder == Folders[0] || folder == "Compatibility";
+            var isForUsers = folder == Folders[0];
             var expected = isForUsers ? "FloodActors" : $"FloodActors.{folder}";
             Assert.True(isForUsers || Folders.Contains(folder), $"{folder} is none of the layers.");
             Assert.Contains($"\nnamespace {expected};\n", $"\n{File.ReadAllText(file)}", StringComparison.Ordinal);

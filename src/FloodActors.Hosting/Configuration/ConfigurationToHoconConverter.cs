@@ -88,8 +88,7 @@ internal sealed partial class ConfigurationToHoconConverter(ConfigurationPrecede
     /// </summary>
     private static void ThrowIfUnknown(List<IConfigurationSection> settings, string[] known)
     {
-        const string Deprecated = "announce-above";
-        if (settings.Find(child => !known.Append(Deprecated).Any(key => IsKey(child, key))) is not { } unknown) return;
+        if (settings.Find(child => !known.Any(key => IsKey(child, key))) is not { } unknown) return;
         var keys = known.ToDictionary(key => WithoutSeparators(key).ToLowerInvariant());
         throw new FloodConfigurationException(
             $"flood.{KeyOf(unknown.Key)} is not a setting of FloodActors. "

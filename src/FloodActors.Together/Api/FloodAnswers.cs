@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace FloodActors;
 
 /// <summary>The result of a scatter-gather query; see <c>AskAllAsync</c>.</summary>
@@ -13,8 +11,4 @@ public sealed record FloodAnswers<T>(
 {
     /// <summary>Whether every node that was asked has answered. It is also true if no node has a responder.</summary>
     public bool IsComplete => Failed.Count + Silent.Count == 0;
-
-    /// <summary>The earlier name of <see cref="IsComplete"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool AreAll => IsComplete;
 }

@@ -19,7 +19,7 @@ namespace FloodActors;
 /// await using var subscription = await orders.SubscribeAsync(context => ShipAsync(context.Value));
 /// await orders.PublishAsync(new Order(17, "espresso machine"));
 /// </code></example>
-public sealed partial class Flood : EarlierFlood, IExtension
+public sealed partial class Flood : IExtension
 {
     /// <summary>The name of the default flood.</summary>
     public const string DefaultName = "default";
@@ -181,7 +181,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// returns the result of the leave.
     /// </returns>
     /// <exception cref="ObjectDisposedException">The node has ended without leaving.</exception>
-    public new async Task<FlushResult> FlushAsync(CancellationToken cancellation = default)
+    public async Task<FlushResult> FlushAsync(CancellationToken cancellation = default)
     {
         try
         {
@@ -204,7 +204,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// For each connected peer, whether it had acknowledged all messages when its link closed. Every call returns the
     /// same result, which is empty if the node ended without leaving.
     /// </returns>
-    public new async Task<FlushResult> LeaveAsync()
+    public async Task<FlushResult> LeaveAsync()
     {
         Responders?.Withdraw();
         Actor.Tell(new FloodCommand.Leave(), ActorRefs.NoSender);

@@ -111,7 +111,6 @@ public sealed class FloodExtension : IExtension
         if (IsolationSetup.Of(_system) is { } isolation) settings = isolation.Isolate(_system, name, settings);
         settings = _system.Settings.Setup.Get<TemporaryStoreSetup>().Value?.Apply(_system, name, settings) ?? settings;
         var actorName = name == Flood.DefaultName ? "flood" : $"flood-{name}";
-        settings = DeprecatedSettings.RaiseMaxPeersIfNeeded(_system, name, settings);
         var shared = FloodFacadeState.Create(settings, callbacks);
         AddressChecks.CheckPeers(settings, _system, actorName);
         FloodHardening.ThrowIfGuardsAreIneffective(_system);
@@ -128,7 +127,6 @@ public sealed class FloodExtension : IExtension
         shared.Codec.PrepareForForwarding(_system);
         var actor = StartActor(shared, actorName);
         AddressChecks.WarnAboutOwnAddress(_system, name);
-        DeprecatedSettings.Warn(_system, name, settings);
         TopicRuleWarnings.Warn(EscapingLogger.For(_system, typeof(Flood)), name, settings.Topics);
         _leaveTask.WarnIfPhaseTooShort(name, settings.LeaveTimeout);
         var flood = new Flood(name, actor, shared, _system);

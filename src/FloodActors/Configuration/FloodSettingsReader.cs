@@ -16,10 +16,7 @@ internal static class FloodSettingsReader
         }
         var reference = new HoconReference(
             "FloodActors", FloodExtension.DefaultConfig().GetValue("flood"), "FloodExtension.DefaultConfig()",
-            ["dispatcher", "listener-dispatcher", "cluster", "discovery", "instances", "mailbox"])
-        {
-            DeprecatedKeys = [DeprecatedSettings.AnnounceAbove],
-        };
+            ["dispatcher", "listener-dispatcher", "cluster", "discovery", "instances", "mailbox"]);
         var section = HoconSection.Of(
             root, reference, "flood", name == Flood.DefaultName ? null : $"flood.instances.{name}");
         var settings = new FloodSettings();
@@ -34,19 +31,12 @@ internal static class FloodSettingsReader
         // actor would neither start nor stop.
         if (HasOwnMailbox(root))
             HoconSection.Range("flood.mailbox.foreign-limit", section.Whole("mailbox.foreign-limit"), 1, int.MaxValue);
-        settings = settings with { StorePath = StorePath.Resolve(settings.StorePath, out _) };
-        return DeprecatedSettings.Read(section, settings);
+        return settings with { StorePath = StorePath.Resolve(settings.StorePath, out _) };
     }
 
-    /// <summary>
-    /// True if the flood uses <see cref="FloodMailbox"/> or its alias; false if the application has configured another
-    /// mailbox type.
-    /// </summary>
-    public static bool HasOwnMailbox(Config root)
-    {
-        var type = root.GetString("flood.mailbox.mailbox-type", "").Split(',')[0].Trim();
-        return type == typeof(FloodMailbox).FullName || type == typeof(Peers.FloodMailbox).FullName;
-    }
+    /// <summary>False if the application has configured another mailbox type.</summary>
+    public static bool HasOwnMailbox(Config root) =>
+        root.GetString("flood.mailbox.mailbox-type", "").Split(',')[0].Trim() == typeof(FloodMailbox).FullName;
 
     private static bool IsName(string name) =>
         name.Length is > 0 and <= 64 && name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_');

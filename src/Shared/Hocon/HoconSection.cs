@@ -8,11 +8,7 @@ namespace FloodActors.Sections;
 /// <param name="Known">Every key, with its default.</param>
 /// <param name="Fallback">The call that returns the defaults, for error messages.</param>
 /// <param name="Open">Keys whose contents are not checked here.</param>
-internal sealed record HoconReference(string Product, HoconValue Known, string Fallback, params string[] Open)
-{
-    /// <summary>Deprecated keys, which are accepted although they have no default.</summary>
-    public IReadOnlyList<string> DeprecatedKeys { get; init; } = [];
-}
+internal sealed record HoconReference(string Product, HoconValue Known, string Fallback, params string[] Open);
 
 /// <summary>
 /// A section of HOCON. If a key is unknown or missing, or a value is invalid, the exception names the key and what is
@@ -169,7 +165,6 @@ internal sealed class HoconSection
         {
             if (!keys.TryGetValue(key, out var twin))
             {
-                if (known == reference.Known && reference.DeprecatedKeys.Contains(key)) continue;
                 throw new FloodConfigurationException(
                     $"{path}.{key} is not a setting of {reference.Product}."
                     + (SpellingSuggester.Hint(key, keys.Keys) is { Length: > 0 } hint

@@ -16,8 +16,6 @@ public sealed class TypeNameTests
     [InlineData("FloodActors.Discovery.DnsLookup, FloodActors.Discovery")]
     [InlineData("FloodActors.FloodExtensionProvider, FloodActors")]
     [InlineData("FloodActors.Host.StderrLogger, FloodActors.Host")]
-    [InlineData("FloodActors.Peers.FloodMailbox, FloodActors")]
-    [InlineData("FloodActors.Peers.HandOverExecutorConfigurator, FloodActors")]
     [InlineData("FloodActors.Remoting.DotNetty.StandInLogger, FloodActors")]
     [InlineData("FloodActors.Remoting.FloodTransport, FloodActors")]
     [InlineData("FloodActors.Remoting.SelectionSerializer, FloodActors")]

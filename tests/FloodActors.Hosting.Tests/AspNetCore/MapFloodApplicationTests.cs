@@ -217,12 +217,12 @@ public sealed class MapFloodApplicationTests
             .AddHocon(TestHostHelpers.Remote, HoconAddMode.Prepend)
             .WithFlood(flood =>
             {
-                flood.Commands = false;
+                flood.AdminSocket = false;
                 flood.Configure = settings => settings with { MaxMessageSize = 65_536 };
             })
             .WithFlood<MapFloodApplicationTests>(flood =>
             {
-                (flood.Name, flood.Commands) = ("prices", false);
+                (flood.Name, flood.AdminSocket) = ("prices", false);
                 if (pricesStore is not null)
                     flood.Configure = s => s with { StorePath = pricesStore, MessageId = MessageIdMode.Sequence };
             }));

@@ -61,12 +61,27 @@ public sealed class SettingsTests
     public void Invalid_value_is_reported_with_the_allowed_values(string hocon, params string[] parts) =>
         AssertConfigurationError(() => Read(hocon), parts);
 
-    [Theory]
-    [InlineData("FloodActors.Actors.FloodMailbox, FloodActors")]
-    [InlineData("FloodActors.Peers.FloodMailbox, FloodActors")]
-    public void Mailbox_limit_is_validated_under_both_names_of_the_mailbox(string type) => AssertConfigurationError(
-        () => Read($"flood.mailbox {{ mailbox-type = \"{type}\", foreign-limit = many }}"),
-        "flood.mailbox.foreign-limit", "whole number");
+    [Fact]
+    public void Mailbox_limit_is_validated() => AssertConfigurationError(
+        () => Read("flood.mailbox.foreign-limit = many"), "flood.mailbox.foreign-limit", "whole number");
+
+    [Fact]
+    public void More_peer_addresses_than_max_peers_fail_the_start() => AssertConfigurationError(
+        () => TestNode.Start("node", configure: s => s with { MaxPeers = 1, Peers = ["127.0.0.1:1", "127.0.0.1:2"] }),
+        "flood.peers lists 2 addresses", "flood.max-peers is 1");
+
+    [Fact]
+    public void Raising_max_message_size_also_raises_the_defaults_of_related_limits()
+    {
+        var settings = new FloodSettings
+        {
+            MaxMessageSize = 100 << 20, CapacityBytes = 200 << 20, MaxLag = 200 << 20, AppendQueueBytes = 200 << 20,
+        };
+        settings.Validate();
+        Assert.Equal((100 << 20, 100 << 20), (settings.KeysMaxBytes, settings.ReassemblyBytes));
+        AssertConfigurationError(
+            (settings with { KeysMaxBytes = 50 << 20 }).Validate, "flood.keys.max-bytes");
+    }
 
     /// <summary>
     /// Akka's HOCON parser mishandles <c>${?NAME}</c>, and reading the value that it produces would crash the process.

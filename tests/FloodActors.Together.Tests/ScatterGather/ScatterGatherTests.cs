@@ -23,7 +23,7 @@ public sealed class ScatterGatherTests : InFolder
             "the first node knows all responders");
 
         var names = await AskAsync(first, "name", Eventually.DefaultTimeout);
-        Assert.True(names.AreAll);
+        Assert.True(names.IsComplete);
         Assert.Equal(["first", "last", "middle"], names.Answers.Values.Order());
         Assert.All(names.Answers, answer => Assert.Equal(answer.Key.Name, answer.Value));
 
@@ -33,7 +33,7 @@ public sealed class ScatterGatherTests : InFolder
         Assert.Equal("Ann", Assert.Single(some.Answers).Value);
         Assert.Equal("broken", Assert.Single(some.Failed).Value);
         Assert.Equal("middle", Assert.Single(some.Silent).Name);
-        Assert.False(some.AreAll);
+        Assert.False(some.IsComplete);
 
         Assert.Empty((await unanswered).Answers);
         foreach (var node in new[] { first, middle, last })

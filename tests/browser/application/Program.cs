@@ -45,7 +45,7 @@ WebApplication Build()
             HoconAddMode.Prepend)
         .WithFlood(flood =>
         {
-            flood.Commands = false;
+            flood.AdminSocket = false;
             flood.Configure = settings => settings with
             {
                 NodeName = builder.Configuration["name"]!,

@@ -26,7 +26,7 @@ public sealed record MessageUndecodable(FloodMessage Message, string Reason) : F
 /// <param name="Message">The id of the last refused message, or zero if the input was not a valid message.</param>
 /// <param name="Reason">Why the last message was refused.</param>
 /// <param name="Count">The number of messages since the previous event.</param>
-public sealed partial record MessageRefused(string Peer, MessageId Message, string Reason, long Count = 1) : FloodEvent
+public sealed record MessageRefused(string Peer, MessageId Message, string Reason, long Count = 1) : FloodEvent
 {
     /// <summary>The kind of reason, not a message topic. Events of the same kind are rate-limited together.</summary>
     internal RefusalCategory Topic { get; init; }
@@ -64,7 +64,7 @@ public sealed record OriginForgotten(ulong Origin, long Count = 1) : FloodEvent;
 /// <param name="Message">The id of the last message.</param>
 /// <param name="Reason">Why the last message was not sent.</param>
 /// <param name="Count">The number of messages since the previous event.</param>
-public sealed partial record MessageNotSent(string Peer, MessageId Message, string Reason, long Count = 1) : FloodEvent
+public sealed record MessageNotSent(string Peer, MessageId Message, string Reason, long Count = 1) : FloodEvent
 {
     /// <inheritdoc cref="MessageRefused.Topic"/>
     internal RefusalCategory Topic { get; init; }
@@ -75,7 +75,7 @@ public sealed partial record MessageNotSent(string Peer, MessageId Message, stri
 /// </summary>
 /// <param name="Rejection">Why the last append was rejected.</param>
 /// <param name="Count">The number of appends since the previous event.</param>
-public sealed partial record MessageRejected(FloodRejection Rejection, long Count) : FloodEvent;
+public sealed record MessageRejected(FloodRejection Rejection, long Count) : FloodEvent;
 
 /// <summary>A link to a peer was established.</summary>
 /// <param name="Peer">The peer's id.</param>
@@ -139,7 +139,7 @@ public sealed record PeerRefused(string Peer, string Reason, LinkEnd Cause) : Fl
 /// <summary>A dialled address is unreachable. Raised once per outage; the node keeps retrying.</summary>
 /// <param name="Address">The dialled address.</param>
 /// <param name="Hint">The reason, or the address to use instead; null if unknown.</param>
-public sealed partial record PeerUnreachable(string Address, string? Hint) : FloodEvent
+public sealed record PeerUnreachable(string Address, string? Hint) : FloodEvent
 {
     /// <summary>
     /// True if this address has never been linked, so the peer may still be starting. A warning is logged after 3

@@ -57,7 +57,7 @@ public enum StoreFailurePolicy
 /// <c>with</c> expression. Values are validated when the flood starts.
 /// </para>
 /// </summary>
-public sealed partial record FloodSettings
+public sealed record FloodSettings
 {
     /// <summary>The lowest allowed frame size limit, in bytes.</summary>
     internal const int MinFrameBytes = 1024;
