@@ -1,5 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
-using FloodActors.Together.Groups;
+using FloodActors.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;

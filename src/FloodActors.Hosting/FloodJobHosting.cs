@@ -1,8 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
+using FloodActors.Groups.Ledger;
 using FloodActors.Hosting;
 using FloodActors.Hosting.Jobs;
 using FloodActors.Hosting.Recurring;
-using FloodActors.Together.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 

@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using FloodActors.Hosting.Jobs;
 using FloodActors.Hosting.Recurring;
 using FloodActors.Jobs;
-using FloodActors.Together.Recurring;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Logging;

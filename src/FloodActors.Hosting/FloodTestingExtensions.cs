@@ -1,9 +1,9 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using FloodActors.Groups;
 using FloodActors.Hosting.Recurring;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Scheduling;
+using FloodActors.ScheduledMessages;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting;

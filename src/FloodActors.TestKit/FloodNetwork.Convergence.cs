@@ -115,7 +115,8 @@ public sealed partial class FloodNetwork
 
     private static long VersionOf(FloodMessage message) => MessageHeader.VersionOf(message.Header!, out _);
 
-    private static void Describe(StringBuilder text, FloodTestNode node, string what, List<FloodMessage> messages, int all)
+    private static void Describe(
+        StringBuilder text, FloodTestNode node, string what, List<FloodMessage> messages, int all)
     {
         if (messages.Count == 0) return;
         text.Append(text.Length > 0 ? "; " : "")

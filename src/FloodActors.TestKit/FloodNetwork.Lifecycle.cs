@@ -124,7 +124,8 @@ public sealed partial class FloodNetwork
         var floodName = _sharedSystem is null ? Flood.DefaultName : $"net{_number}-n{index}";
         try
         {
-            var node = new FloodTestNode(index, system, callbacks => Flood.Start(system, callbacks, Configure, floodName));
+            var node = new FloodTestNode(
+                index, system, callbacks => Flood.Start(system, callbacks, Configure, floodName));
             if (node.Flood.Settings.StorePath.Length > 0) await node.RecordRecoveredAsync().ConfigureAwait(false);
             return node;
         }

@@ -199,8 +199,8 @@ public sealed partial class DeploymentTests
             "FloodActors.Diagnostics.SubscriberCounter, FloodActors",
             "FloodActors.EntityFrameworkCore.InboxMetrics, FloodActors.EntityFrameworkCore",
             "FloodActors.EntityFrameworkCore.OutboxMonitor, FloodActors.EntityFrameworkCore",
-            "FloodActors.Together.Groups.GroupTelemetry, FloodActors.Together",
-            "FloodActors.Together.Presence.InvalidRecords, FloodActors.Together",
+            "FloodActors.Groups.GroupTelemetry, FloodActors",
+            "FloodActors.Presence.InvalidRecords, FloodActors",
         ];
         foreach (var type in lazy) RuntimeHelpers.RunClassConstructor(Type.GetType(type, true)!.TypeHandle);
         // Wait for these two metrics, which are the last ones that starting a flood and calling NodesAsync create.

@@ -52,7 +52,7 @@ public sealed class LayeringTests
             [
                 "FloodActors", "FloodActors.Cluster", "FloodActors.Discovery", "FloodActors.EntityFrameworkCore",
                 "FloodActors.FusionCache", "FloodActors.Hosting", "FloodActors.PubSub", "FloodActors.SignalR",
-                "FloodActors.Simulation", "FloodActors.Store", "FloodActors.TestKit", "FloodActors.Together",
+                "FloodActors.Simulation", "FloodActors.Store", "FloodActors.TestKit",
             ],
             seen);
         var facade = typeof(Flood).Assembly.GetCustomAttributes<InternalsVisibleToAttribute>()
@@ -61,7 +61,7 @@ public sealed class LayeringTests
             [
                 "FloodActors.AspNetCore", "FloodActors.Cluster", "FloodActors.Discovery",
                 "FloodActors.EntityFrameworkCore", "FloodActors.FusionCache", "FloodActors.Host", "FloodActors.Hosting",
-                "FloodActors.PubSub", "FloodActors.SignalR", "FloodActors.TestKit", "FloodActors.Together",
+                "FloodActors.PubSub", "FloodActors.SignalR", "FloodActors.TestKit",
             ],
             facade);
 

@@ -1,4 +1,5 @@
-using FloodActors.Together.Groups;
+using FloodActors.Groups;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.EntityFrameworkCore;
 

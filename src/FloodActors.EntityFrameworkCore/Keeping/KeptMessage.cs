@@ -1,5 +1,5 @@
+using FloodActors.Jobs;
 using FloodActors.Keys;
-using FloodActors.Together.Jobs;
 
 namespace FloodActors.EntityFrameworkCore;
 

@@ -1,5 +1,5 @@
+using FloodActors.Groups.Records;
 using FloodActors.Keys;
-using FloodActors.Together.Groups;
 
 namespace FloodActors.EntityFrameworkCore;
 

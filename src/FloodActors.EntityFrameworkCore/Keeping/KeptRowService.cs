@@ -1,6 +1,7 @@
+using FloodActors.Groups;
+using FloodActors.Groups.Records;
 using FloodActors.Hosting;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
+using FloodActors.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.EntityFrameworkCore;

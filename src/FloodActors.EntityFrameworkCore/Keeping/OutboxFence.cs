@@ -1,5 +1,5 @@
-using FloodActors.Together.Fencing;
-using FloodActors.Together.Groups;
+using FloodActors.Groups;
+using FloodActors.Groups.Records;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.Logging;
 

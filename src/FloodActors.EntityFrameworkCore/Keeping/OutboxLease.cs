@@ -1,4 +1,4 @@
-using FloodActors.Together.Presence;
+using FloodActors.Presence;
 using Microsoft.Extensions.Logging;
 
 namespace FloodActors.EntityFrameworkCore;

@@ -2,7 +2,7 @@ using System.Data.Common;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using FloodActors.Together.Groups;
+using FloodActors.Groups.Records;
 using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;

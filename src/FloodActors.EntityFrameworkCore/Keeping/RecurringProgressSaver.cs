@@ -1,5 +1,5 @@
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
+using FloodActors.Groups.Records;
+using FloodActors.Jobs;
 
 namespace FloodActors.EntityFrameworkCore;
 

@@ -1,5 +1,5 @@
 using System.Text.Json.Serialization;
-using FloodActors.Together.Groups;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.EntityFrameworkCore;
 

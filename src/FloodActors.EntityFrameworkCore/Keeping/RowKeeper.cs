@@ -1,5 +1,5 @@
 using System.Collections.Concurrent;
-using FloodActors.Together.Groups;
+using FloodActors.Groups;
 
 namespace FloodActors.EntityFrameworkCore;
 

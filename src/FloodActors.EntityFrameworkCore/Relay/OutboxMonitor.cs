@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using FloodActors.Diagnostics;
-using FloodActors.Together.Presence;
+using FloodActors.Presence;
 using Microsoft.Extensions.Logging;
 
 namespace FloodActors.EntityFrameworkCore;

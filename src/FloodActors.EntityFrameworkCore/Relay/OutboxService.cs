@@ -1,8 +1,8 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
+using FloodActors.Groups;
 using FloodActors.Hosting;
-using FloodActors.Together.Fencing;
-using FloodActors.Together.Presence;
+using FloodActors.Presence;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;

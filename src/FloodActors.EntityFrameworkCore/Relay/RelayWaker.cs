@@ -1,7 +1,7 @@
 using System.Text.Json.Serialization.Metadata;
 using System.Threading.Channels;
 using Akka.Event;
-using FloodActors.Together.Presence;
+using FloodActors.Presence;
 
 namespace FloodActors.EntityFrameworkCore;
 

@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using FloodActors.Together.Groups;
+using FloodActors.Groups.Records;
 using GroupKey = (string? Topic, string Name);
 
 namespace FloodActors.Hosting.Admin;

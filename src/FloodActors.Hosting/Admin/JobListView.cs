@@ -1,6 +1,5 @@
 using System.Text.Json;
 using FloodActors.Jobs;
-using FloodActors.Together.Groups;
 
 namespace FloodActors.Hosting.Admin;
 

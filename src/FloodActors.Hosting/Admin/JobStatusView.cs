@@ -1,6 +1,5 @@
 using System.Text.Json;
 using FloodActors.Jobs;
-using FloodActors.Together.Jobs;
 
 namespace FloodActors.Hosting.Admin;
 

@@ -1,6 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using FloodActors.Together.Recurring;
+using FloodActors.Jobs;
 
 namespace FloodActors.Hosting.Admin;
 

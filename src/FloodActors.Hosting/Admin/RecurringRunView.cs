@@ -3,8 +3,6 @@ using System.Text;
 using System.Text.Json;
 using FloodActors.Jobs;
 using FloodActors.Storage;
-using FloodActors.Together.Jobs;
-using FloodActors.Together.Recurring;
 
 namespace FloodActors.Hosting.Admin;
 

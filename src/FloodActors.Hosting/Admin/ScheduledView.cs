@@ -1,6 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
-using FloodActors.Together.Scheduling;
+using FloodActors.ScheduledMessages;
 
 namespace FloodActors.Hosting.Admin;
 

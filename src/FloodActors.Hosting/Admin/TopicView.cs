@@ -1,7 +1,7 @@
 using System.Text;
 using FloodActors.Diagnostics;
+using FloodActors.Groups;
 using FloodActors.Subscriptions;
-using FloodActors.Together.Groups;
 
 namespace FloodActors.Hosting.Admin;
 

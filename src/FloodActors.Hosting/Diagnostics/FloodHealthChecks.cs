@@ -2,10 +2,9 @@ using Akka.Actor;
 using Akka.Hosting;
 using FloodActors.Cluster;
 using FloodActors.Discovery;
-using FloodActors.Together.Fencing;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
-using FloodActors.Together.Scheduling;
+using FloodActors.Groups;
+using FloodActors.Jobs;
+using FloodActors.ScheduledMessages;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

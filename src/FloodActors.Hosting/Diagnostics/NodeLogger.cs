@@ -30,7 +30,7 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
         ("FloodActors.Remoting.", "FloodActors.Transport"),
         ("FloodActors.Actors.PeerActor", "FloodActors.Transport"),
         ("FloodActors.Actors.ListenerActor", "FloodActors.Subscriptions"),
-        ("FloodActors.Together.Groups.", GroupsCategory),
+        ("FloodActors.Groups.", GroupsCategory),
         ("FloodActors.Discover", "FloodActors.Discovery"),
         ("FloodActors.", "FloodActors.Node"),
         ("", AkkaCategory),

@@ -3,8 +3,7 @@ using System.Diagnostics;
 using Akka;
 using Akka.Actor;
 using Akka.Hosting;
-using FloodActors.Together.Fencing;
-using FloodActors.Together.Groups;
+using FloodActors.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 

@@ -1,4 +1,4 @@
-using FloodActors.Together.Fencing;
+using FloodActors.Groups;
 
 namespace FloodActors.Hosting;
 

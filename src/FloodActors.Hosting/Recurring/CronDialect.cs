@@ -1,5 +1,5 @@
 using System.Text.RegularExpressions;
-using FloodActors.Together.Groups;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.Hosting.Recurring;
 

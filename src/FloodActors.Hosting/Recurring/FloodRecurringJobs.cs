@@ -1,7 +1,7 @@
+using FloodActors.Groups;
+using FloodActors.Groups.Records;
 using FloodActors.Hosting.Jobs;
 using FloodActors.Jobs;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting.Recurring;

@@ -1,6 +1,7 @@
-using FloodActors.Together.Groups;
-using FloodActors.Together.Presence;
-using FloodActors.Together.Recurring;
+using FloodActors.Groups;
+using FloodActors.Groups.Records;
+using FloodActors.Jobs;
+using FloodActors.Presence;
 using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Recurring;

@@ -1,6 +1,7 @@
+using FloodActors.Groups;
+using FloodActors.Groups.Records;
+using FloodActors.Jobs;
 using FloodActors.Storage;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
 
 namespace FloodActors.Hosting.Recurring;
 

@@ -1,8 +1,8 @@
 using System.Threading.Channels;
-using FloodActors.Together.Fencing;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
-using FloodActors.Together.Scheduling;
+using FloodActors.Groups;
+using FloodActors.Groups.Records;
+using FloodActors.Jobs;
+using FloodActors.ScheduledMessages;
 using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Recurring;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
+using FloodActors.Groups.Records;
+using FloodActors.Jobs;
 
 namespace FloodActors.Hosting.Recurring;
 

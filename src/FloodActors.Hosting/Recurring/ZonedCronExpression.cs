@@ -1,6 +1,6 @@
 using System.Globalization;
 using Cronos;
-using FloodActors.Together.Groups;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.Hosting.Recurring;
 

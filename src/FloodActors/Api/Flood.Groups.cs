@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Akka.Event;
+using FloodActors.Groups.Ledger;
 using FloodActors.Storage;
 
 namespace FloodActors;

@@ -123,8 +123,7 @@ public sealed partial class Flood
     [UnconditionalSuppressMessage(
         "Trimming", "IL2026", Justification = "The name of the type is a constant, so it is kept with its package.")]
     private IMessageScheduler? LoadScheduler() =>
-        Type.GetType("FloodActors.Together.Scheduling.MessageScheduler, FloodActors.Together") is { } type
-            ? (IMessageScheduler?)Activator.CreateInstance(type, this) : null;
+        new ScheduledMessages.MessageScheduler(this);
 }
 
 /// <summary>Publishes scheduled messages when they are due.</summary>

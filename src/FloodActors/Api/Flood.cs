@@ -4,6 +4,7 @@ using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using Akka.Actor;
 using FloodActors.Actors;
+using FloodActors.Groups.Ledger;
 using FloodActors.Nodes;
 
 namespace FloodActors;
@@ -48,7 +49,7 @@ public sealed partial class Flood : IExtension
             _ => shared.End(new FloodEnd(FloodEndCause.Stopped, "The flood's actor was stopped.")),
             TaskScheduler.Default);
         Released = system is null ? _terminated : WhenNameIsFreeAsync(system);
-        Storage.ConsumerGroupRetentionGuard.Start(this);
+        ConsumerGroupRetentionGuard.Start(this);
         StartSchedulerOnFirstUse();
     }
 

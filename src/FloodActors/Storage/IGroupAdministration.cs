@@ -12,8 +12,7 @@ internal interface IGroupAdministration
     [UnconditionalSuppressMessage(
         "Trimming", "IL2026", Justification = "The name of the type is a constant, so it is kept with its package.")]
     static IGroupAdministration? Of(Flood flood, string topic, string group) =>
-        Type.GetType("FloodActors.Together.Groups.GroupAdministration, FloodActors.Together") is { } type
-            ? (IGroupAdministration?)Activator.CreateInstance(type, flood, topic, group) : null;
+        new Groups.GroupAdministration(flood, topic, group);
 
     /// <summary>Returns the names of the reachable nodes that run a member, including this node.</summary>
     Task<IReadOnlyList<string>> FindMembersAsync();

@@ -7,7 +7,7 @@ namespace FloodActors.Deployments;
 /// <summary>Fails when the API gains a way to receive or send messages that the sample does not run.</summary>
 public sealed class FormCoverageTests
 {
-    private static readonly string[] s_packages = ["", ".Cluster", ".Discovery", ".Hosting", ".Together"];
+    private static readonly string[] s_packages = ["", ".Cluster", ".Discovery", ".Hosting"];
 
     private static readonly string[] s_gatewayPackages =
         [".AspNetCore", ".FusionCache", ".PubSub", ".SignalR", ".Streams"];

@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
+using FloodActors.Groups;
 using FloodActors.Jobs;
-using FloodActors.Together.Fencing;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Keeping;
 

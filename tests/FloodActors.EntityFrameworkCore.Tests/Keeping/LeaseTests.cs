@@ -1,10 +1,8 @@
 using System.Collections.Concurrent;
 using System.Data.Common;
+using FloodActors.Groups;
+using FloodActors.Groups.Records;
 using FloodActors.Jobs;
-using FloodActors.Together;
-using FloodActors.Together.Fencing;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Keeping;

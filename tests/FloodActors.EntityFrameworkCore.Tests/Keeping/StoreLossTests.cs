@@ -1,6 +1,5 @@
 using System.Data.Common;
 using FloodActors.Jobs;
-using FloodActors.Together;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 

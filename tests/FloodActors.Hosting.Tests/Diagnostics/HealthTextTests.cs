@@ -1,4 +1,4 @@
-using FloodActors.Together.Groups;
+using FloodActors.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

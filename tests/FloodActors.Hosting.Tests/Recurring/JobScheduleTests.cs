@@ -1,7 +1,7 @@
 using System.Globalization;
+using FloodActors.Groups.Records;
 using FloodActors.Hosting.Recurring;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
+using FloodActors.Jobs;
 
 namespace FloodActors.Hosting.Tests;
 

@@ -1,6 +1,5 @@
+using FloodActors.Groups.Records;
 using FloodActors.Jobs;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -1,7 +1,7 @@
 using System.Data;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
-using FloodActors.Together.Groups;
+using FloodActors.Groups;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 

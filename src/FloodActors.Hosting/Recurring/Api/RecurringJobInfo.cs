@@ -1,6 +1,5 @@
 using System.Text.Json.Serialization;
-using FloodActors.Together.Groups;
-using FloodActors.Together.Recurring;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.Jobs;
 

@@ -1,5 +1,4 @@
 using System.Text.Json;
-using FloodActors.Together;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

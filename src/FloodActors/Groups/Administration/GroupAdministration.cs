@@ -1,0 +1,197 @@
+using FloodActors.Groups.Ledger;
+using FloodActors.Groups.Records;
+using FloodActors.Jobs;
+using FloodActors.Presence;
+using FloodActors.Storage;
+
+namespace FloodActors.Groups;
+
+/// <summary>
+/// Retries and discards a group's dead letters, and deletes the group, on a node that need not run a member. The
+/// FloodActors package loads this type by name.
+/// </summary>
+/// <remarks>
+/// A discard is written both as a log record, for members of earlier releases, and as a checkpoint. Only the checkpoint
+/// outlives retention, and so reaches a member that returns later with its own copy of the dead letter.
+/// </remarks>
+internal sealed class GroupAdministration(Flood flood, string topic, string group) : IGroupAdministration
+{
+    private readonly string _id = GroupDefinition.IdOf(topic, group);
+    private readonly string _keyHash = ConsumerGroupKeyFormat.Hash(topic, group);
+    private readonly FloodTopic<GroupValueDto> _values = GroupValueDto.TopicOf(flood);
+
+    private bool HasStore => flood.Settings.StorePath.Length > 0;
+
+    /// <summary>
+    /// The TTL of a checkpoint, so that an abandoned group leaves nothing behind. The TTL exceeds the store's
+    /// retention, so the messages that the checkpoint covers are deleted first.
+    /// </summary>
+    public static TimeSpan CheckpointLifetime(FloodSettings settings) =>
+        TimeSpan.FromDays(1 + Math.Max(settings.StoreKeepFor.TotalDays, settings.StoreKeepUnhandled.TotalDays));
+
+    public async Task<NonMemberGroupSnapshot> LoadAsync() =>
+        (await NonMemberGroupSnapshot.LoadAsync(flood, _keyHash).ConfigureAwait(false)).FirstOrDefault()
+            ?? new NonMemberGroupSnapshot(topic, group, new GroupProgress());
+
+    public async Task<IReadOnlyList<string>> FindMembersAsync()
+    {
+        if (GroupRegistry.Find(flood, _id)?.Status.State is not (null or GroupState.Stopped))
+            return [PresenceService.NameOf(flood)];
+        // A node that has just started knows no members yet. Its peers may also have gone for good, so limit the wait.
+        using var timeout = new CancellationTokenSource(flood.Settings.PeerTimeout);
+        await flood.WaitForInitialSyncAsync("a group command", timeout.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+        return [.. presence.Present.Where(node => node.Shares.Any(one => one.Name == _id)).Select(node => node.Name)];
+    }
+
+    public async Task<bool> DeleteAsync()
+    {
+        OutboxFences.Of(flood).ThrowIfStandby("Deleting a group");
+        var state = await LoadAsync().ConfigureAwait(false);
+        var job = topic == RecurringJobStore.TopicOf(group) ? new RecurringJobStore(flood, group) : null;
+        // A job that is added again must not resume the run that it had left unfinished.
+        MessageId[] lastRun =
+            job is not null && await job.ReadAsync().ConfigureAwait(false) is (_, { Id: { } id }, _) ? [id] : [];
+        var wasJob = job is not null && await job.DeleteAsync().ConfigureAwait(false);
+        if (state is { Checkpoints.Count: 0, DeadLetterIds.Count: 0, Pause: null }) return wasJob;
+        var copies = await flood.IsGroupAsync(group, topic).ConfigureAwait(false)
+            ? await flood.SetAsideAsync(group, topic).ConfigureAwait(false) : [];
+        await FinishAsync(
+            state, [.. state.DeadLetterIds.Union(copies.Select(copy => copy.Message.Id)).Union(lastRun)],
+            state.Checkpoints,
+            finished => (ConsumerGroupKeyFormat.Deletion(_keyHash), new GroupValueDto(group) { Deleted = finished }))
+            .ConfigureAwait(false);
+        if (state.Pause is not null)
+            await _values.RemoveAsync(ConsumerGroupKeyFormat.Pause(_keyHash)).OrThrow().ConfigureAwait(false);
+        if (HasStore) await ConsumerGroupRetentionGuard.Of(flood).UpdateOffsetsAsync().ConfigureAwait(false);
+        return true;
+    }
+
+    public async Task DiscardAsync(IReadOnlyCollection<MessageId> ids)
+    {
+        GroupRegistry.Find(flood, _id)?.Enter(member =>
+        {
+            if (member is { HasJoined: true, IsStopped: false }) member.DiscardDeadLetters(ids);
+        });
+        if (ids.Count == 0) return;
+        var state = await LoadAsync().ConfigureAwait(false);
+        // The new checkpoint includes all others, so it replaces those of earlier discards.
+        var replaced = state.Checkpoints.Where(one => one is { Generation: 0, State: (int)GroupState.Stopped });
+        await FinishAsync(state, ids, replaced, finished => CreateCheckpoint(finished, state.StartFrom))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Creates the group before it has a member, by writing a checkpoint in which no message is finished. The stores
+    /// then keep the topic's messages for the group, and an operator can see and delete the group.
+    /// </summary>
+    public Task CreateAsync()
+    {
+        var (key, value) = CreateCheckpoint(new MessageIdRangeSet().Encode(), startFrom: null);
+        return WriteAsync(key, value);
+    }
+
+    public async Task RetryAsync(IEnumerable<MessageId> ids)
+    {
+        var state = await LoadAsync().ConfigureAwait(false);
+        await AppendRecordsAsync(
+            ids.OrderBy(id => (state.SequenceIdOf(id).High, state.SequenceIdOf(id).Low)),
+            (author, batch) => new RetryRequested([.. batch.Select((id, index) =>
+                new RetryRequest(new MessageId(author, (ulong)index + 1), id, PartitionSet.KeyHashOf(id)))]))
+            .ConfigureAwait(false);
+    }
+
+    public async Task SynchronizeStoreAsync()
+    {
+        await ReplicateDiscardsAsync().ConfigureAwait(false);
+        if (GroupRegistry.Find(flood, _id) is not null || !await flood.IsGroupAsync(group, topic).ConfigureAwait(false))
+            return;
+        var state = await LoadAsync().ConfigureAwait(false);
+        var isRequested = await flood.SetAsidePositionsAsync(group, topic).ConfigureAwait(false);
+        // Without a member, a retry request stays in the store, because retention could delete it from the log.
+        var forwards = isRequested.Values.Contains(true) && (await FindMembersAsync().ConfigureAwait(false)).Count > 0;
+        var retries = new List<SetAsideMessage>();
+        foreach (var copy in await flood.SetAsideAsync(group, topic).ConfigureAwait(false))
+        {
+            if (state.Finished.Contains(copy.Message.Id))
+                await flood.RemoveSetAsideAsync(group, copy.Message.Position, topic).ConfigureAwait(false);
+            else if (forwards && isRequested.GetValueOrDefault(copy.Message.Position)) retries.Add(copy);
+        }
+        await RetryAsync(retries.Select(copy => copy.Message.Id)).ConfigureAwait(false);
+        // Writing a row again clears its request.
+        foreach (var copy in retries) await flood.AddSetAsideAsync(group, copy, topic).ConfigureAwait(false);
+    }
+
+    /// <summary>Replicates the discards that were made in this node's store, and then deletes their rows.</summary>
+    public async Task ReplicateDiscardsAsync()
+    {
+        var name = ConsumerGroupKeyFormat.DiscardedPrefix + group;
+        var rows = await flood.DeadLetterKeysAsync(name, topic, message: null).ConfigureAwait(false);
+        if (rows.Count == 0) return;
+        var ids = rows.Select(row => MessageId.Read(Convert.FromHexString(row.Key)));
+        // The rows may be those of a durable subscription with the group's name. It must not make the group skip work.
+        if (!await flood.IsGroupAsync(group, topic).ConfigureAwait(false))
+            ids = ids.Intersect((await LoadAsync().ConfigureAwait(false)).DeadLetterIds);
+        await DiscardAsync([.. ids]).ConfigureAwait(false);
+        await flood.Invoke(node =>
+        {
+            foreach (var row in rows) node.State.Subscribers.Durable.DeadLetters.Drop((name, topic), row);
+            return true;
+        }).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Writes a value that lists the dead letters as finished, and then removes the values that it supersedes.
+    /// </summary>
+    private async Task FinishAsync(
+        NonMemberGroupSnapshot state, IReadOnlyCollection<MessageId> ids, IEnumerable<CheckpointDto> replaced,
+        Func<byte[], (string Key, GroupValueDto Value)> describe)
+    {
+        await AppendRecordsAsync(ids, (_, batch) => new WorkCompleted(batch)
+        {
+            Outcomes = batch.Distinct().ToDictionary(id => id, _ => new MessageOutcome(MessageOutcomeKind.Discarded)),
+        }).ConfigureAwait(false);
+        foreach (var id in ids.Concat(ids.Select(state.SequenceIdOf))) state.Finished.Add(id);
+        var (key, value) = describe(state.Finished.Encode());
+        // A checkpoint would bring back a group that has been deleted, or whose checkpoints have expired.
+        if (state.Checkpoints.Count > 0 || value.Checkpoint is null) await WriteAsync(key, value).ConfigureAwait(false);
+        var superseded = ids.Intersect(state.DeadLetterIds)
+            .Select(id => ConsumerGroupKeyFormat.DeadLetter(_keyHash, id))
+            .Concat(replaced.Select(one => ConsumerGroupKeyFormat.Checkpoint(_keyHash, one.Member)));
+        foreach (var old in superseded) await _values.RemoveAsync(old).OrThrow().ConfigureAwait(false);
+    }
+
+    private (string Key, GroupValueDto Value) CreateCheckpoint(byte[] finished, DateTimeOffset? startFrom)
+    {
+        var checkpoint = new CheckpointDto(
+            Member.NewId(), flood.Settings.NodeName, finished, (int)GroupState.Stopped, Generation: 0, Partitions: 0,
+            InFlight: 0, Lag: 0, Voters: [], Problems: []) { StartFrom = startFrom };
+        return (ConsumerGroupKeyFormat.Checkpoint(_keyHash, checkpoint.Member), new(group) { Checkpoint = checkpoint });
+    }
+
+    private Task<Appended> WriteAsync(string key, GroupValueDto value) => _values.AppendAsync(
+        value with { Topic = topic }, new AppendOptions { Key = key, Lifetime = CheckpointLifetime(flood.Settings) })
+        .OrThrow();
+
+    private async Task AppendRecordsAsync(IEnumerable<MessageId> ids, Func<ulong, MessageId[], GroupMessage> create)
+    {
+        var records = GroupMessageDto.TopicOf(flood);
+        foreach (var batch in ids.Chunk(GroupRecordBatcher.MaxBatch))
+        {
+            var author = Member.NewId();
+            var envelope = new GroupMessageDto(
+                _id, author, flood.Settings.NodeName, ResumePosition: 0, ViewPosition: -1);
+            await AppendAsync(GroupMessageCodec.Encode(envelope, create(author, batch))).ConfigureAwait(false);
+        }
+
+        async Task AppendAsync(GroupMessageDto record)
+        {
+            var appending = records.AppendAsync(record);
+            if (await appending.ConfigureAwait(false) is Rejected { Rejection.Reason: RejectReason.TooLarge }
+                && GroupMessageCodec.Shrink(record) is [_, ..] parts)
+                foreach (var part in parts) await AppendAsync(part).ConfigureAwait(false);
+            else await appending.OrThrow().ConfigureAwait(false);
+        }
+    }
+}

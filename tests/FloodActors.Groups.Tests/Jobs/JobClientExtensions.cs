@@ -1,0 +1,8 @@
+using FloodActors.Jobs;
+
+namespace FloodActors.Groups.Tests;
+
+internal static class JobClientExtensions
+{
+    public static FloodJobClient Jobs(this DurableNode node) => new(node.Flood);
+}
