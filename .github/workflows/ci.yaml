@@ -27,25 +27,22 @@ jobs:
     env:
       XDG_CACHE_HOME: /tmp/cache
       FLOOD_RESTART_DOCKER: systemctl restart docker
-      # The weekly run and a manual one start the nodes of every earlier release.
-      FLOOD_RELEASES: >-
-        ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0  # Earlier releases are built from the history.
+          fetch-depth: 0  # The baseline is built from the history.
       - uses: actions/setup-dotnet@v5
         with:
           global-json-file: global.json
       - uses: actions/setup-node@v5
         with:
           node-version: 26
-      - name: Cache the packages of earlier releases
+      - name: Cache the packages of the baseline
         if: matrix.stage == 'compatibility'
         uses: actions/cache@v5
         with:
-          path: /tmp/cache/flood-actors/releases
-          key: releases-${{ matrix.stage }}-${{ hashFiles('tests/**/releases.txt', 'tests/**/Release.cs') }}
+          path: /tmp/cache/flood-actors
+          key: baseline-${{ hashFiles('tests/**/Baseline.cs') }}
       - name: Install actionlint
         if: matrix.stage == 'lint'
         run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
@@ -55,7 +52,7 @@ jobs:
       # The stages install packages and create network namespaces, which needs root.
       # Name each variable that they need, because sudo-rs ignores a bare --preserve-env.
       - run: >-
-          sudo --preserve-env=HOME,DOTNET_ROOT,XDG_CACHE_HOME,FLOOD_RESTART_DOCKER,FLOOD_RELEASES
+          sudo --preserve-env=HOME,DOTNET_ROOT,XDG_CACHE_HOME,FLOOD_RESTART_DOCKER
           env "PATH=$PATH" .ci/run ${{ matrix.stage }}
       - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}

@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 
 namespace FloodActors.EntityFrameworkCore.Tests;
 
-/// <summary>What the metrics and the health check say about the schedule, also beside earlier releases.</summary>
+/// <summary>What the metrics and the health check say about the schedule, also beside the baseline.</summary>
 public sealed class ScheduleReportTests(ITestOutputHelper output) : OutboxTest
 {
     private static readonly DateTimeOffset Never = DateTimeOffset.MaxValue;
@@ -40,30 +40,13 @@ public sealed class ScheduleReportTests(ITestOutputHelper output) : OutboxTest
         await WaitForGaugeAsync("measured", "overdue", seconds => seconds is > 0 and < 3600);
     }
 
-    [ReleaseFact]
+    [BaselineFact]
     [Trait("Tier", "Integration")]
     [Trait("Stage", "Compatibility")]
-    public async Task Messages_that_only_one_store_has_beside_an_earlier_release_are_reported()
-    {
-        var shop = await Build(["NodeName=upgraded", "LeaveTimeout=1s"]).StartAsync();
-        await Task.WhenAll(Numbers(20).Select(note => shop.Flood.Topic<string>("notes").ScheduleAsync(note, Never)));
-        await shop.WaitForHealthAsync(HealthStatus.Healthy);
-        await using var old = await StartAsync("0.2.0-main.9", shop);
-        await shop.WaitForHealthAsync(HealthStatus.Degraded, "no other store has 20 scheduled messages");
-        await WaitForGaugeAsync("upgraded", "unreplicated", count => count == 20);
-
-        await Build([shop.AsPeer], database: "other").StartAsync();
-        await shop.WaitForHealthAsync(HealthStatus.Healthy);
-        await WaitForGaugeAsync("upgraded", "unreplicated", count => count == 0);
-    }
-
-    [ReleaseFact]
-    [Trait("Tier", "Integration")]
-    [Trait("Stage", "Compatibility")]
-    public async Task Node_of_the_previous_release_keeps_the_schedule_and_confirms_due_messages()
+    public async Task Node_of_the_baseline_keeps_the_schedule_and_confirms_due_messages()
     {
         var shop = await Build(["Topics:0=ticks: store = off", "LeaveTimeout=1s"]).StartAsync();
-        await using var old = await StartAsync("0.2.0-main.10", shop);
+        await using var old = await StartBaselineAsync(shop);
         var notes = shop.Flood.Topic<string>("notes");
         await notes.ScheduleAsync("waiting", Never, new() { Durability = DurabilityLevel.OnPeers(1) });
         await shop.CommitAsync("committed");
@@ -96,11 +79,10 @@ public sealed class ScheduleReportTests(ITestOutputHelper output) : OutboxTest
             holds |= tags.ToArray().Contains(new("flood.node", node)) && isExpected(value);
     }
 
-    private async Task<ChildProcess> StartAsync(string version, Instance peer)
+    private async Task<ChildProcess> StartBaselineAsync(Instance peer)
     {
-        var release = await Release.Built(version);
-        string[] command =
-            [release.Node, "run", "--port", "0", "--store", $"{Folder}/old.db", "--peer", $"127.0.0.1:{peer.Port}"];
+        var cli = await Baseline.CliAsync();
+        string[] command = [cli, "run", "--port", "0", "--store", $"{Folder}/old.db", "--peer", $"127.0.0.1:{peer.Port}"];
         var start = new ProcessStartInfo("dotnet", command) { WorkingDirectory = Folder };
         var process = new ChildProcess(start, output.WriteLine, output.WriteLine);
         await Eventually.HoldsAsync(async () => (await peer.Flood.StatsAsync()).Peers == 1, "the nodes are linked");

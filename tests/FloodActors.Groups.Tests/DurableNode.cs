@@ -5,7 +5,7 @@ namespace FloodActors.Groups.Tests;
 
 /// <summary>
 /// A node with a store, in an actor system of its own. It can be started again with the same file. This file is also
-/// compiled against earlier releases, so it cannot use the support project.
+/// compiled against the baseline, so it cannot use the support project.
 /// </summary>
 internal sealed class DurableNode(string name, string folder, params string[] peers) : IAsyncDisposable
 {

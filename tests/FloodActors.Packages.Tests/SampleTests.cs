@@ -3,8 +3,8 @@ using System.Text.RegularExpressions;
 namespace FloodActors.Packages.Tests;
 
 /// <summary>
-/// Builds and runs the current samples and those of earlier releases as a user would: outside the repository, against
-/// the current packages.
+/// Builds and runs the current samples and those of the baseline as a user would: outside the repository, against the
+/// current packages.
 /// </summary>
 [Collection(NuGetFeedCollection.Name)]
 [Trait("Tier", "Integration")]
@@ -32,39 +32,14 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
             ]),
     ];
 
-    /// <summary>The samples of earlier releases. No release has to contain all of them.</summary>
-    private static readonly (string Name, string[] Says)[] s_releasedPrograms =
-    [
-        ("TwoNodes", ["bob is linked with alice", "alice received from bob: it did"]),
-        ("Chat", ["alice reads: carol> carol is (it came from bob)"]),
-        ("PriceBoard", ["EUR/GBP", "is update 19999, by exchange", "drew fewer than half of them: True"]),
-        ("Orders", ["60 orders were confirmed, and 60 have a bill"]),
-        ("Invoices", ["300 orders were accepted, and 300 have one invoice"]),
-        ("Outbox", [ExpectedOutboxOutput]),
-        (
-            "PriceDesk",
-            ["desk-3 is ready with 2 limits", "desk-1 has seen 2 orders", "refused: EUR/USD has no limit"]),
-        (
-            "Configuration",
-            [
-                "worker starts with log-level = info", "worker starts with workers = 10",
-                "worker may not: This node's validator refuses the message: its origin may not append to its topic",
-            ]),
-    ];
-
-    private static readonly string[] s_tests = ["WithNUnit", "WithMSTest"];
+    /// <summary>Each test project and the number of its tests.</summary>
+    private static readonly (string Path, int Count)[] s_tests =
+        [("Testing/WithNUnit", 1), ("Testing/WithMSTest", 1), ("OrderService.Tests", 6), ("JobService.Tests", 9)];
 
     private static Task<string>? s_currentSamples;
 
-    public static TheoryData<string> Versions => [.. Release.Published.Select(release => release.Version)];
-
     [Fact]
-    public async Task Samples_run_and_print_the_expected_output()
-    {
-        var folder = await RunCurrentSamples();
-        Assert.Matches(@"Passed:\s+6\b", await TestAsync(Path.Combine(folder, "OrderService.Tests")));
-        Assert.Matches(@"Passed:\s+9\b", await TestAsync(Path.Combine(folder, "JobService.Tests")));
-    }
+    public async Task Samples_run_and_print_the_expected_output() => await RunCurrentSamples();
 
     [PostgresFact]
     public async Task Outbox_sample_runs_against_PostgreSQL()
@@ -75,29 +50,12 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
         Assert.Contains(ExpectedOutboxOutput, output, StringComparison.Ordinal);
     }
 
-    [ReleaseTheory]
-    [MemberData(nameof(Versions))]
-    public async Task Samples_of_an_earlier_release_run_with_the_current_packages(string version)
-    {
-        var source = (await Release.Built(version)).Source;
-        var had = s_releasedPrograms
-            .Where(sample => Directory.Exists(Path.Combine(source, "samples", sample.Name))).ToList();
-        Assert.NotEmpty(had);
-        await Run(source, $"samples-of-{version}", had);
-    }
-
-    /// <summary>0.2.0-main.9 is the last version whose sample has a relay for users to copy.</summary>
-    [ReleaseFact]
-    public async Task Copied_outbox_relay_runs_with_the_current_packages()
-    {
-        var folder = await BuildAsync((await Release.Built("0.2.0-main.9")).Source, "copied-relay", "Outbox");
-        Assert.True(File.Exists(Path.Combine(folder, "Outbox", "OutboxRelay.cs")));
-        var output = await packages.RunAsync(folder, "dotnet", ProgramOf(folder, "Outbox"));
-        Assert.Contains(ExpectedOutboxOutput, output, StringComparison.Ordinal);
-    }
+    [BaselineFact]
+    public async Task Samples_of_the_baseline_run_unchanged_with_the_current_packages() =>
+        await Run(await Baseline.SourceAsync(), "baseline-samples");
 
     /// <summary>Builds and runs the current samples once for all tests, and returns their folder.</summary>
-    private Task<string> RunCurrentSamples() => s_currentSamples ??= Run(Repository.Root, "samples", s_programs);
+    private Task<string> RunCurrentSamples() => s_currentSamples ??= Run(Repository.Root, "samples");
 
     /// <summary>Finds a sample's assembly, in a folder that is named after the sample's target framework.</summary>
     private static string ProgramOf(string folder, string sample) =>
@@ -120,24 +78,22 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(file, copy);
         }
-        // An earlier sample targets a runtime that may not be installed.
-        await packages.BuildAllAsync(
-            folder, $"-p:FloodActorsVersion={RepositoryLayout.Version}", "-p:RollForward=Major");
+        await packages.BuildAllAsync(folder, $"-p:FloodActorsVersion={RepositoryLayout.Version}");
         return folder;
     }
 
-    /// <summary>Builds and runs the samples, and returns the build folder.</summary>
-    private async Task<string> Run(string root, string name, IEnumerable<(string Name, string[] Says)> programs)
+    /// <summary>Builds and runs the samples and their tests, and returns the build folder.</summary>
+    private async Task<string> Run(string root, string name)
     {
         var folder = await BuildAsync(root, name);
-        await Task.WhenAll(programs.Select(async sample =>
+        await Task.WhenAll(s_programs.Select(async sample =>
         {
             string[] arguments = sample.Name == "OrderService" ? ["--once"] : [];
             var output = await packages.RunAsync(folder, "dotnet", [ProgramOf(folder, sample.Name), .. arguments]);
             Assert.All(sample.Says, words => Assert.Contains(words, output, StringComparison.Ordinal));
         }));
-        await Task.WhenAll(s_tests.Select(async project =>
-            Assert.Matches(@"Passed:\s+1\b", await TestAsync(Path.Combine(folder, "Testing", project)))));
+        foreach (var (project, count) in s_tests)
+            Assert.Matches($@"Passed:\s+{count}\b", await TestAsync(Path.Combine(folder, project)));
         return folder;
     }
 

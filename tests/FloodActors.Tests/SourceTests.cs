@@ -29,7 +29,7 @@ public sealed class SourceTests
             (from file in Files()
              where !file.StartsWith("tests/Wan/", StringComparison.Ordinal) // The whole assembly has the trait.
              let text = File.ReadAllText(Repository.PathOf(file))
-             from test in Regex.Matches(text, @"(?s)\[(?:Tool|Release|Wan)(?:Fact|Theory).*?\n    public .*?(\w+)\(")
+             from test in Regex.Matches(text, @"(?s)\[(?:Tool|Baseline|Wan)(?:Fact|Theory).*?\n    public .*?(\w+)\(")
              select (Name: $"{file}: {test.Groups[1]}",
                  IsMarked: text.Contains($"\n{Trait}") || test.Value.Contains(Trait)))
             .ToList();

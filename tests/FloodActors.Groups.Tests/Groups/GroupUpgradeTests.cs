@@ -1,55 +1,36 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Runtime.CompilerServices;
 using FloodActors.Compatibility;
 using FloodActors.Jobs;
 
 namespace FloodActors.Groups.Tests;
 
 /// <summary>
-/// Tests a rolling upgrade under load: three consumer processes of an earlier release are replaced, one at a time, by
-/// the current build. Also tests work sharing between the two.
+/// Tests a rolling upgrade under load: three consumer processes of the baseline are replaced, one at a time, by the
+/// current build. Also tests work sharing and cancellation between the two.
 /// </summary>
 [Trait("Tier", "Integration")]
 [Trait("Stage", "Compatibility")]
-public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFixture earlier)
-    : InFolder, IClassFixture<GroupUpgradeTests.EarlierReleaseConsumerFixture>
+public sealed class GroupUpgradeTests(GroupUpgradeTests.BaselineMember baseline)
+    : InFolder, IClassFixture<GroupUpgradeTests.BaselineMember>
 {
     private const int InvalidOrder = -1;
     private const int OrdersPerProcess = 1_000_000;
 
-    /// <summary>The release that defined the format of the groups' records always runs.</summary>
-    public static TheoryData<string, bool> Upgrades
-    {
-        get
-        {
-            var upgrades = new TheoryData<string, bool> { { "0.2.0-main.3", true }, { "0.2.0-main.3", false } };
-            foreach (var release in Release.Selected.Where(release => release.Version == "0.2.0-main.4"))
-            {
-                upgrades.Add(release.Version, true);
-                upgrades.Add(release.Version, false);
-            }
-            return upgrades;
-        }
-    }
-
-    [ReleaseTheory]
-    [MemberData(nameof(Upgrades))]
-    public async Task A_rolling_upgrade_loses_and_repeats_nothing_and_keeps_the_dead_letters(
-        string version, bool hasQuorum)
+    [BaselineTheory, InlineData(true), InlineData(false)]
+    public async Task A_rolling_upgrade_loses_and_repeats_nothing_and_keeps_the_dead_letters(bool hasQuorum)
     {
         string[] voters = hasQuorum ? ["a", "b", "c"] : [];
         await using MemberProcess a = new("a", Folder, ""), b = new("b", Folder, ""), c = new("c", Folder, "");
         MemberProcess[] all = [a, b, c];
         var (firstOrder, started) = (InvalidOrder, new HashSet<MemberProcess>());
-        foreach (var member in all) await StartAsync(member, [await earlier.AssemblyOf(version)]);
+        foreach (var member in all) await StartAsync(member, [await baseline.Program]);
         await WhenWorkingAsync();
 
         foreach (var member in all)
         {
             await member.StopAsync();
             if (member == b) member.DeleteStore();
-            await StartAsync(member, [typeof(ShareProgram).Assembly.Location, "share"]);
+            await StartAsync(member, [typeof(UpgradeProgram).Assembly.Location, "upgrade"]);
             await WhenWorkingAsync();
         }
         foreach (var member in all) member.Send("stop-publishing");
@@ -89,11 +70,10 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFi
         }
     }
 
-    /// <summary>This release is the last one that neither shares work nor reports its load.</summary>
-    [ReleaseFact]
-    public async Task An_idle_member_of_an_earlier_release_gets_a_job_that_waits_for_a_blocked_member()
+    [BaselineFact]
+    public async Task An_idle_member_of_the_baseline_gets_a_job_that_waits_for_a_blocked_member()
     {
-        var program = await earlier.AssemblyOf("0.2.0-main.10");
+        var program = await baseline.Program;
         await using var node = new DurableNode("busy", Folder).Start();
         await using var idle = new MemberProcess("idle", Folder, "");
         await using var busy = new BusyMember(node);
@@ -105,11 +85,10 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFi
         await busy.AssertSharesWorkAsync(() => idle.Handled().Select(call => call.Order));
     }
 
-    /// <summary>This release is the last one that records no outcome and cannot cancel.</summary>
-    [ReleaseFact]
-    public async Task Owner_of_an_earlier_release_is_named_by_a_cancellation_and_leaves_its_job_finished()
+    [BaselineFact]
+    public async Task Owner_of_the_baseline_obeys_a_pause_and_a_cancellation()
     {
-        var program = await earlier.AssemblyOf("0.2.0-main.11");
+        var program = await baseline.Program;
         await using var web = new DurableNode("web", Folder).Start();
         await using var old = new MemberProcess("old", Folder, "");
         old.Start(new ProcessStartInfo("dotnet", [program, old.Name, Folder, web.Address, "0"]));
@@ -123,29 +102,20 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFi
         var result = await web.Jobs().CancelAsync(id);
         await web.Flood.ResumeGroupAsync("billing");
 
-        Assert.True(result is { Outcome: JobCommandOutcome.Requested, UnconfirmedMembers: ["old"] });
-        Assert.DoesNotContain("will not start again", result.Description);
-        Assert.Contains("old runs an earlier release", result.Status!.Note);
-        var ended = await JobCommandTests.WhenAsync(web, id, job => job.HasEnded);
-        Assert.True(ended is { State: JobState.Finished, Node: "old" });
+        Assert.True(result is { Outcome: JobCommandOutcome.Applied, UnconfirmedMembers: [] }, result.Description);
+        await web.Orders.PublishAsync(new Order(OrdersPerProcess + 1, "Ann"));
+        await Eventually.Holds(
+            () => old.Handled().Exists(call => call.Order == OrdersPerProcess + 1), "the key's next order is handled");
+        Assert.DoesNotContain(old.Handled(), call => call.Order == OrdersPerProcess);
+        Assert.Equal(JobState.Cancelled, (await web.Jobs().GetStatusAsync(id)).State);
     }
 
-    /// <summary>Builds <see cref="ShareProgram"/> against an earlier release on first use.</summary>
-    public sealed class EarlierReleaseConsumerFixture : InFolder
+    /// <summary>Builds <see cref="UpgradeProgram"/> against the baseline on first use.</summary>
+    public sealed class BaselineMember : InFolder
     {
-        private readonly ConcurrentDictionary<string, Task<string>> _assemblies = new();
-
-        public Task<string> AssemblyOf(string version) => _assemblies.GetOrAdd(version, BuildAsync);
-
-        private async Task<string> BuildAsync(string version)
-        {
-            var release = await Release.Built(version);
-            var folder = Directory.CreateDirectory(Path.Combine(Folder, version)).FullName;
-            foreach (var source in new[] { "ShareProgram.cs", "../DurableNode.cs" })
-                File.Copy(Repository.Beside(source), Path.Combine(folder, Path.GetFileName(source)));
-            await File.WriteAllTextAsync(
-                Path.Combine(folder, "Program.cs"), "await FloodActors.Groups.Tests.ShareProgram.RunAsync(args);");
-            return await ProgramOfRelease.BuildAsync(release, folder, "FloodActors.Together", "FloodActors.Store");
-        }
+        public Task<string> Program => field ??= BaselineProgram.BuildAsync(
+            Folder, $"{typeof(UpgradeProgram).FullName}.{nameof(UpgradeProgram.RunAsync)}",
+            [Repository.Beside("UpgradeProgram.cs"), Repository.Beside("../DurableNode.cs")],
+            "FloodActors.Together", "FloodActors.Store");
     }
 }

@@ -114,7 +114,7 @@ internal static class MemberProgram
 
     public static Task Main(string[] arguments) => arguments switch
     {
-        ["share", .. var rest] => ShareProgram.RunAsync(rest),
+        ["upgrade", .. var rest] => UpgradeProgram.RunAsync(rest),
         ["singleton", .. var rest] => HostedSingletonProgram.RunAsync(rest),
         ["import", .. var rest] => ImportProgram.RunAsync(rest),
         ["backlog", var folder] => JobQueueTests.ConsumeBacklogAsync(folder),

@@ -29,12 +29,12 @@ public sealed class ReplicatedRecurringJobTests : RecurringJobTest
         Assert.Distinct(Calls.Select(call => call.Value.DueAt));
     }
 
-    [ReleaseFact, Trait("Stage", "Compatibility")]
-    public async Task Node_of_an_earlier_release_carries_the_schedule_from_one_instance_to_the_next()
+    [BaselineFact, Trait("Stage", "Compatibility")]
+    public async Task Node_of_the_baseline_carries_the_schedule_from_one_instance_to_the_next()
     {
-        var (release, port) = (await Release.Built("0.2.0-main.10"), FreePort.Next());
+        var (cli, port) = (await Baseline.CliAsync(), FreePort.Next());
         var output = new ConcurrentQueue<string>();
-        string[] command = [release.Node, "run", "--port", $"{port}", "--store", Path.Combine(Folder, "hub.db")];
+        string[] command = [cli, "run", "--port", $"{port}", "--store", Path.Combine(Folder, "hub.db")];
         await using var hub = new ChildProcess(new("dotnet", command), output.Enqueue, output.Enqueue);
         var first = await StartNodeAsync("first", $"127.0.0.1:{port}", EverySecond);
         await Eventually.Holds(() => Calls.Count >= 2, "the job runs");

@@ -8,8 +8,8 @@ using Xunit.Abstractions;
 namespace FloodActors.Store.Tests.AllAtOnce;
 
 /// <summary>
-/// A soak test that combines crashes, power failures, application upgrades and rollbacks (including to an earlier
-/// library), handler failures and database outages. At the end, every node must have handled every durable order.
+/// A soak test that combines crashes, power failures, application upgrades and rollbacks (including to the
+/// baseline's library), handler failures and database outages. At the end, every node must have handled every durable order.
 /// </summary>
 /// <remarks>
 /// <c>FLOOD_SOAK=60 dotnet test tests/FloodActors.Store.Tests --filter AllAtOnce</c> runs for 60 minutes, and
@@ -20,17 +20,15 @@ namespace FloodActors.Store.Tests.AllAtOnce;
 [Trait("Stage", "Compatibility")]
 public sealed class CombinedFailureSoakTests(ITestOutputHelper output)
 {
-    private const string Earlier = "0.2.0-main.2";
-
     [ToolFact("gcc", needsLinux: true)]
     public async Task No_durably_acknowledged_message_is_lost_under_kills_power_cuts_and_release_changes()
     {
         var soak = new SoakTestSettings("flood-orders-", output);
         var (random, folder) = (soak.Random, soak.Folder);
-        var earlier = Release.Missing is null ? await BuildEarlier(Path.Combine(folder, "earlier")) : null;
+        var baseline = Baseline.Missing is null ? await BuildBaselineAsync(folder) : null;
         var library = await FsyncSnapshotPreloadLibrary.BuildAsync(folder);
         var ports = Enumerable.Range(0, soak.Of(5, 3)).Select(_ => FreePort.Next()).ToArray();
-        var nodes = ports.Select((port, i) => new OrderAppProcess($"n{i}", folder, library, earlier)
+        var nodes = ports.Select((port, i) => new OrderAppProcess($"n{i}", folder, library, baseline)
         {
             Port = port, Peers = string.Join(',', ports.Except([port])), PauseMs = soak.Of(200, 20),
         }).ToArray();
@@ -73,8 +71,7 @@ public sealed class CombinedFailureSoakTests(ITestOutputHelper output)
     }
 
     /// <summary>
-    /// Messages handled before a graceful leave must never be redelivered. Those handled just before a kill may be,
-    /// even much later if an earlier library ran in between.
+    /// Messages handled before a graceful leave must never be redelivered. Those handled just before a kill may be.
     /// </summary>
     private static void AssertNoRedelivery(OrderAppProcess node)
     {
@@ -92,15 +89,8 @@ public sealed class CombinedFailureSoakTests(ITestOutputHelper output)
         }
     }
 
-    /// <summary>Builds the program against an earlier library release and returns the assembly path.</summary>
-    private static async Task<string> BuildEarlier(string folder)
-    {
-        var release = await Release.Built(Earlier);
-        Directory.CreateDirectory(folder);
-        foreach (var source in new[] { "OrderProgram.cs", "../Killed/ProcessFlood.cs" })
-            File.Copy(Repository.Beside(source), Path.Combine(folder, Path.GetFileName(source)));
-        await File.WriteAllTextAsync(
-            Path.Combine(folder, "Program.cs"), "await FloodActors.Store.Tests.AllAtOnce.OrderProgram.Run(args);");
-        return await ProgramOfRelease.BuildAsync(release, folder, "FloodActors", "FloodActors.Store");
-    }
+    private static Task<string> BuildBaselineAsync(string folder) => BaselineProgram.BuildAsync(
+        Path.Combine(folder, "baseline"), $"{typeof(OrderProgram).FullName}.{nameof(OrderProgram.Run)}",
+        [Repository.Beside("OrderProgram.cs"), Repository.Beside("../Killed/ProcessFlood.cs")],
+        "FloodActors", "FloodActors.Store");
 }

@@ -8,8 +8,8 @@ namespace FloodActors.Store.Tests.AllAtOnce;
 /// <param name="name">The node name.</param>
 /// <param name="folder">The folder for the node's files.</param>
 /// <param name="library">The native library that records synced file contents.</param>
-/// <param name="earlier">The program built against an earlier library; null if unavailable.</param>
-internal sealed class OrderAppProcess(string name, string folder, string library, string? earlier) : IDisposable
+/// <param name="baseline">The program built against the baseline's library; null if unavailable.</param>
+internal sealed class OrderAppProcess(string name, string folder, string library, string? baseline) : IDisposable
 {
     private readonly string _synced = Path.Combine(folder, $"{name}.synced");
     private bool _mayLosePower;
@@ -41,11 +41,10 @@ internal sealed class OrderAppProcess(string name, string folder, string library
     /// <summary>Starts the process with a randomly chosen version of the application or of the library.</summary>
     public void Start(Random random)
     {
-        // Power failures are not simulated for the older library release, whose durability guarantees were weaker.
-        var (kind, mayLosePower) = (random.Next(earlier is null ? 2 : 3), random.Next(2) == 0);
+        var (kind, mayLosePower) = (random.Next(baseline is null ? 2 : 3), random.Next(2) == 0);
         if (kind != _kind && _kind >= 0) ReleaseChanges++;
         _kind = kind;
-        Start(kind == 2 ? earlier! : CurrentProgram, kind == 1 ? 2 : 1, isFixed: false, mayLosePower && kind < 2);
+        Start(kind == 2 ? baseline! : CurrentProgram, kind == 1 ? 2 : 1, isFixed: false, mayLosePower);
     }
 
     /// <summary>

@@ -5,9 +5,9 @@ using FloodActors.Store.Tests.Killed;
 namespace FloodActors.Store.Tests.AllAtOnce;
 
 /// <summary>
-/// A sample application with two releases, built against the current library or, with <c>EARLIER</c>, against a
-/// released version. It continuously appends orders and refunds, prints those that are durable, and writes each handled
-/// message as a line to a file. It leaves when standard input closes.
+/// A sample application with two releases, which is also built against the baseline's library. It continuously appends
+/// orders and refunds, prints those that are durable, and writes each handled message as a line to a file. It leaves
+/// when standard input closes.
 /// </summary>
 /// <remarks>
 /// The second release writes refunds that the first cannot decode. Handlers fail at random and during simulated
@@ -51,41 +51,34 @@ internal static class OrderProgram
         {
             var isDown = clock.ElapsedMilliseconds >= downAt && clock.ElapsedMilliseconds - downAt < 5000;
             if (!isFixed && (isDown || Random.Shared.Next(50) == 0)) throw new IOException("no connection");
-#if !EARLIER // The earlier library would retry a bad order forever.
             if (!isFixed && id.EndsWith(Bad, StringComparison.Ordinal)) throw new IOException("no such customer");
-#endif
             handled.WriteLine($"{topic} {id}");
             return Task.CompletedTask;
         }
         var orders = flood.Topic<Order>("orders");
-#if EARLIER
-        // The earlier library treats undecodable messages as handled, so it does not subscribe to refunds.
-        await orders.Listen("billing", order => Handle("order", order.Value.Id), replay: true);
-#else
-        var billing = new SubscriberOptions { Attempts = 3, Replay = true };
-        await orders.ListenAsync("billing", order => Handle("order", order.Value.Id), billing);
+        var billing = new SubscriptionOptions
+        {
+            DurableName = "billing", MaxAttempts = 3, Start = StartPosition.Oldest,
+        };
+        await orders.SubscribeAsync(order => Handle("order", order.Value.Id), billing);
         var (refunds, any) = (flood.Topic<Refund>("refunds"), flood.Topic<AnyRefund>("refunds"));
-        if (isSecond) await any.ListenAsync("billing", refund => Handle("refund", refund.Value.Id), billing);
-        else await refunds.ListenAsync("billing", refund => Handle("refund", refund.Value.Id), billing);
+        if (isSecond) await any.SubscribeAsync(refund => Handle("refund", refund.Value.Id), billing);
+        else await refunds.SubscribeAsync(refund => Handle("refund", refund.Value.Id), billing);
         if (isFixed)
-            foreach (var topic in new[] { "orders", "refunds" }) await flood.RetryAsync("billing", topic);
-#endif
+            foreach (var topic in new[] { "orders", "refunds" })
+                await flood.Store.DeadLetters("billing", topic).RetryAsync();
 
         var leaves = Task.Run(async () => await Console.In.ReadToEndAsync());
         using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(Math.Max(1, pauseMs)));
         for (var number = 0; pauseMs > 0 && !leaves.IsCompleted; number++)
         {
             var id = $"{name}.{Environment.ProcessId}.{number}{(number % 200 == 77 ? Bad : "")}";
-            Saved? until = (number % 5) switch
-            {
-                0 => FloodActors.Saved.OnDisk, 3 => FloodActors.Saved.OnPeers(1), _ => null,
-            };
             if (number % 4 > 0)
-                await Append("order", orders, new Order(id, 10), id, until);
+                await Append("order", orders, new Order(id, 10), id, number);
             else if (isSecond)
-                await Append("refund", flood.Topic<NewRefund>("refunds"), new(id, new Money(1, "EUR")), id, until);
+                await Append("refund", flood.Topic<NewRefund>("refunds"), new(id, new Money(1, "EUR")), id, number);
             else
-                await Append("refund", flood.Topic<Refund>("refunds"), new Refund(id, 10), id, until);
+                await Append("refund", flood.Topic<Refund>("refunds"), new Refund(id, 10), id, number);
             await pause.WaitForNextTickAsync();
         }
         await leaves;
@@ -94,10 +87,15 @@ internal static class OrderProgram
         handled.WriteLine(Left);
     }
 
-    private static async Task Append<T>(string what, FloodTopic<T> topic, T value, string id, Saved? until)
+    private static async Task Append<T>(string what, FloodTopic<T> topic, T value, string id, int number)
     {
-        if (until is not { } saved) topic.Append(value);
-        else if (await topic.AppendAsync(value, saved) is Appended { IsOnDisk: true } or Appended { PeerDisks: > 0 })
+        if (number % 5 is not (0 or 3))
+        {
+            await topic.AppendAsync(value);
+            return;
+        }
+        var until = number % 5 == 0 ? DurabilityLevel.OnDisk : DurabilityLevel.OnPeers(1);
+        if (await topic.AppendAsync(value, until) is Appended { IsOnDisk: true } or Appended { PeerDisks: > 0 })
             Console.WriteLine($"{Saved}{what} {id}");
     }
 

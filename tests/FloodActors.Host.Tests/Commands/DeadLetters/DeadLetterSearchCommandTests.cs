@@ -5,7 +5,8 @@ using static FloodActors.Host.Tests.InProcessCli;
 namespace FloodActors.Host.Tests.Persistence;
 
 /// <summary>Tests the search for dead letters in a store file, at a dashboard URL and by joining the flood.</summary>
-[Collection(ExclusiveCollection.Name), Trait("Tier", "Integration")]
+[Collection(ExclusiveCollection.Name)]
+[Trait("Tier", "Integration")]
 public sealed class DeadLetterSearchCommandTests : LocalApplicationTestBase
 {
     private volatile bool _isFixed;
@@ -76,29 +77,36 @@ public sealed class DeadLetterSearchCommandTests : LocalApplicationTestBase
         Assert.Contains("unless it is paused", await Run(["retry", .. queue, "--store", Shop.File]));
     }
 
-    [ReleaseFact]
-    [Trait("Tier", "Integration")]
+    [BaselineTheory, InlineData(true), InlineData(false)]
     [Trait("Stage", "Compatibility")]
-    public async Task Node_whose_search_matches_the_topic_discards_nothing_but_its_admin_socket_leads_to_the_match()
+    public async Task CLI_discards_only_the_selection_at_the_URL_of_a_node_of_the_other_build(bool isCliCurrent)
     {
-        var release = await Release.Built("0.2.0-main.10");
-        await using var old = await NodeProcess.StartOf(
-            release.Node, Cli.Folder, new() { ["XDG_DATA_HOME"] = Cli.Folder },
-            "--name", "old", "--http", "127.0.0.1:0");
-        using var http = await NodeHttpApiHelpers.Client(old);
-        await Shop.Flood.ConnectAsync($"akka.tcp://flood@{old.Address}");
+        var baseline = await Baseline.CliAsync();
+        await using var hub = await NodeProcess.StartOf(
+            isCliCurrent ? baseline : null, Cli.Folder, [], "--name", "hub", "--http", "127.0.0.1:0");
+        using var http = await NodeHttpApiHelpers.Client(hub);
+        await Shop.Flood.ConnectAsync($"akka.tcp://flood@{hub.Address}");
         var orders = Shop.Flood.Topic<int>("orders53");
         await using var group = await orders.ConsumeAsync("billing", _ => throw new DeadLetterException("Blocked."));
-        foreach (var order in (int[])[1, 2, 53]) await orders.PublishAsync(order);
-        string[] discard = ["retry", "billing", "--topic", "orders53", "--find", "53", "--discard", "--node"];
+        var (kept, selected) = (await orders.PublishAsync(1), await orders.PublishAsync(2));
+        await orders.PublishAsync(53);
         await Eventually.HoldsAsync(
             async () => (await NodeHttpApiHelpers.Get(http, "api/dead-letters?group=billing&topic=orders53"))
                 .GetProperty("total").GetInt32() == 3,
-            "the old node has the dead letters");
+            "the hub has the dead letters");
 
-        Assert.Contains("nothing was changed", await ErrorOf([.. discard, $"{http.BaseAddress}"]));
-        Assert.StartsWith("1 message discarded", await Run([.. discard, "old"]));
-        await Eventually.Holds(() => group.Status.DeadLetters == 2, "the other dead letters remain");
+        Assert.StartsWith("1 message discarded", await Discard("--find", "53"));
+        Assert.StartsWith("1 message discarded", await Discard("--message", $"{selected}"));
+
+        await Eventually.Holds(() => group.Status.DeadLetters == 1, "the selected dead letters are gone");
+        Assert.Equal(kept, Assert.Single(await group.DeadLetters.ListAsync()).Message.Id);
+
+        Task<string> Discard(params string[] selection)
+        {
+            string[] command =
+                ["retry", "billing", "--topic", "orders53", "--discard", "--node", $"{http.BaseAddress}", .. selection];
+            return isCliCurrent ? Run(command) : Dotnet.RunAsync(Cli.Folder, "", "dotnet", [baseline, .. command]);
+        }
     }
 
     [Theory, InlineData("--find", ""), InlineData("--cause", "late"), InlineData("--message", "7")]

@@ -5,10 +5,10 @@ using Xunit.Abstractions;
 namespace FloodActors.Host.Tests;
 
 /// <summary>
-/// A full mesh of nodes on fixed ports. Each node runs the current build or an earlier release, and can be replaced at
-/// the same address.
+/// A full mesh of nodes on fixed ports. Each node runs the current build or the baseline, and can be replaced at the
+/// same address.
 /// </summary>
-internal sealed class MixedReleaseNodes : IAsyncDisposable
+internal sealed class MixedBuildNodes : IAsyncDisposable
 {
     /// <summary>
     /// By default, Akka's split-brain resolver downs a member that is unreachable for 20 s, and the member's process
@@ -22,7 +22,7 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
     private readonly bool _isCluster;
     private readonly ITestOutputHelper _output;
 
-    private MixedReleaseNodes(int count, bool isCluster, string hocon, ITestOutputHelper output)
+    private MixedBuildNodes(int count, bool isCluster, string hocon, ITestOutputHelper output)
     {
         (_isCluster, _output, _ports, Nodes) = (isCluster, output, new int[count], new NodeProcess[count]);
         for (var i = 0; i < count; i++) _ports[i] = FreePort.Next();
@@ -37,9 +37,7 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
     /// </summary>
     public const string CapacityHocon = "flood { capacity = 1000000, capacity-bytes = 256 MiB }";
 
-    /// <summary>
-    /// A HOCON setting that only the nodes of the current build get; earlier releases run without it.
-    /// </summary>
+    /// <summary>A setting that the upgrade introduces: only the nodes of the current build get it.</summary>
     public const string Label = "flood.label = production";
 
     public NodeProcess[] Nodes { get; }
@@ -52,13 +50,13 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
     private string CurrentBuildConfig => _directory.PathOf("today.conf");
 
     /// <summary>Creates nodes that find their peers through cluster membership.</summary>
-    public static MixedReleaseNodes InCluster(int count, ITestOutputHelper output) =>
+    public static MixedBuildNodes InCluster(int count, ITestOutputHelper output) =>
         new(count, isCluster: true, $"{NodeProcessCluster.FastClusterHocon}\n{SlowDowningHocon}", output);
 
     /// <summary>Creates hardened nodes with static peers and TLS certificates from a common authority.</summary>
-    public static async Task<MixedReleaseNodes> WithTls(int count, ITestOutputHelper output)
+    public static async Task<MixedBuildNodes> WithTls(int count, ITestOutputHelper output)
     {
-        var nodes = new MixedReleaseNodes(
+        var nodes = new MixedBuildNodes(
             count, isCluster: false, await File.ReadAllTextAsync("hocon/tls.conf"), output);
         var start = new ProcessStartInfo("bash", [Path.GetFullPath("hocon/make-certs.sh"), "certs", "node"])
         {
@@ -79,7 +77,7 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
 
     /// <summary>Starts or replaces a node, and waits until it is linked with all running nodes.</summary>
     /// <param name="i">The node's index.</param>
-    /// <param name="program">The program of an earlier release, or null for the current build.</param>
+    /// <param name="program">The baseline's CLI, or null for the current build.</param>
     public async Task Start(int i, string? program)
     {
         var others = Enumerable.Range(1, Nodes.Length - 1).Select(step => (i + step) % Nodes.Length).ToList();

@@ -2,21 +2,15 @@ using Akka.Actor;
 
 namespace FloodActors.Host.Tests;
 
-/// <summary>Tests compatibility with the store files and durability acknowledgements of earlier releases.</summary>
+/// <summary>Tests compatibility with the store files and durability acknowledgements of the baseline.</summary>
 [Trait("Tier", "Integration")]
 [Trait("Stage", "Compatibility")]
 public sealed class StoreCompatibilityTests : InFolder
 {
-    /// <summary>The earlier releases to test: all except the first, which had no persistent store.</summary>
-    public static TheoryData<string> Versions => [.. Release.All.Skip(1).Select(release => release.Version)];
-
-    [ReleaseTheory]
-    [MemberData(nameof(Versions))]
-    public async Task Earlier_release_acknowledges_durable_appends_and_its_store_opens_in_the_current_build(
-        string version)
+    [BaselineFact]
+    public async Task Baseline_acknowledges_durable_appends_and_its_store_opens_in_the_current_build()
     {
-        var release = await Release.Built(version);
-        await using var old = await Start(release.Node);
+        await using var old = await Start(await Baseline.CliAsync());
         using var system = ActorSystem.Create("flood", $$"""
             akka {
               loglevel = ERROR, stdout-loglevel = OFF, actor.provider = remote
@@ -29,7 +23,7 @@ public sealed class StoreCompatibilityTests : InFolder
         Assert.IsType<Connected>(await flood.ConnectAsync(old.Address));
         for (var i = 0; i < 3; i++)
         {
-            var appended = Assert.IsType<Appended>(await flood.AppendAsync($"order {i}", Saved.OnPeers(1)));
+            var appended = Assert.IsType<Appended>(await flood.AppendAsync($"order {i}", DurabilityLevel.OnPeers(1)));
             Assert.Equal((true, 1), (appended.IsOnDisk, appended.PeerDisks));
         }
         await old.Signal("TERM");
@@ -41,19 +35,17 @@ public sealed class StoreCompatibilityTests : InFolder
             ["order 0", "order 1", "order 2"],
             messages.EnumerateArray().Select(message => message.GetProperty("payload").GetString()));
         Assert.IsType<Connected>(await flood.ConnectAsync(today.Address));
-        var last = Assert.IsType<Appended>(await flood.AppendAsync("order 3", Saved.OnPeers(1)));
+        var last = Assert.IsType<Appended>(await flood.AppendAsync("order 3", DurabilityLevel.OnPeers(1)));
         Assert.Equal(1, last.PeerDisks);
         await flood.LeaveAsync();
         await system.Terminate();
     }
 
-    [ReleaseTheory]
-    [MemberData(nameof(Versions))]
-    public async Task Store_of_the_current_build_survives_a_rollback_and_another_upgrade(string version)
+    [BaselineFact]
+    public async Task Store_of_the_current_build_survives_a_rollback_and_another_upgrade()
     {
-        var release = await Release.Built(version);
         List<string> stored = [];
-        foreach (var program in new[] { null, release.Node, null })
+        foreach (var program in new[] { null, await Baseline.CliAsync(), null })
         {
             await using var node = await Start(program);
             stored.Add($"order {stored.Count}");

@@ -46,8 +46,8 @@ internal sealed class PricePublisher : IAsyncDisposable
               }
             }
             {{TestTimeouts.Hocon}}
-            {{MixedReleaseNodes.CapacityHocon}}
-            {{MixedReleaseNodes.Label}}
+            {{MixedBuildNodes.CapacityHocon}}
+            {{MixedBuildNodes.Label}}
             # Finish flushes. After a failure, a graceful leave would only wait for a node that has exited.
             flood.leave-timeout = 0s
             """));

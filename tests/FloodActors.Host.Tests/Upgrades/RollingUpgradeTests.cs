@@ -2,7 +2,7 @@ using Xunit.Abstractions;
 
 namespace FloodActors.Host.Tests;
 
-/// <summary>Upgrades a running flood one node at a time.</summary>
+/// <summary>Upgrades a running flood from the baseline, one node at a time.</summary>
 [Collection(ExclusiveCollection.Name)]
 [Trait("Tier", "Integration")]
 [Trait("Stage", "Compatibility")]
@@ -10,29 +10,13 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
     private const int Count = 5;
 
-    public static TheoryData<string, bool> Floods
+    [BaselineTheory, InlineData(false), InlineData(true)]
+    public async Task Rolling_upgrade_under_load_does_not_lose_duplicate_or_reorder_messages(bool isHardenedWithTls)
     {
-        get
-        {
-            var floods = new TheoryData<string, bool>();
-            foreach (var release in Release.Published)
-            {
-                floods.Add(release.Version, false);
-                floods.Add(release.Version, true);
-            }
-            return floods;
-        }
-    }
-
-    [ReleaseTheory]
-    [MemberData(nameof(Floods))]
-    public async Task Rolling_upgrade_under_load_does_not_lose_duplicate_or_reorder_messages(
-        string version, bool isHardenedWithTls)
-    {
-        var release = await Release.Built(version);
+        var baseline = await Baseline.CliAsync();
         await using var flood = isHardenedWithTls
-            ? await MixedReleaseNodes.WithTls(Count, output) : MixedReleaseNodes.InCluster(Count, output);
-        for (var i = 0; i < Count; i++) await flood.Start(i, release.Node);
+            ? await MixedBuildNodes.WithTls(Count, output) : MixedBuildNodes.InCluster(Count, output);
+        for (var i = 0; i < Count; i++) await flood.Start(i, baseline);
 
         // The publisher connects to the first node to be upgraded and to one of the last.
         await using var publisher = await PricePublisher.Start(

@@ -3,11 +3,11 @@ using System.Globalization;
 namespace FloodActors.Groups.Tests;
 
 /// <summary>
-/// A service that publishes orders and handles them with <c>ShareAsync</c>. It is compiled unchanged against the
-/// current build and against earlier releases. It writes the files that <c>MemberProcess</c> reads, and stops
-/// publishing at the first line of its standard input. It leaves at the line <c>stop</c>.
+/// A service that publishes orders and handles them in a group. It is compiled unchanged against the current build and
+/// against the baseline. It writes the files that <c>MemberProcess</c> reads, and stops publishing at the first line of
+/// its standard input. It leaves at the line <c>stop</c>.
 /// </summary>
-internal static class ShareProgram
+internal static class UpgradeProgram
 {
     public static async Task RunAsync(string[] arguments)
     {
@@ -16,15 +16,15 @@ internal static class ShareProgram
         await using var node = new DurableNode(name, folder, peers).Start();
         await File.WriteAllTextAsync(Path.Combine(folder, $"{name}.address"), node.Address);
         await using StreamWriter handled = Open("handled"), published = Open("published");
-        var member = await node.Orders.ShareAsync(
+        var member = await node.Orders.ConsumeAsync(
             "billing",
             async order =>
             {
                 if (order.Value.Number < 0) throw new InvalidDataException("The order is invalid.");
                 await Task.Delay(5, order.Cancellation);
-                Record(handled, order.Value.Number, order.Number);
+                Record(handled, order.Value.Number, order.FencingToken);
             },
-            new ShareOptions<Order> { By = order => order.Customer, Attempts = 1, Quorum = arguments[4..] });
+            new() { OrderingKey = order => order.Customer, MaxAttempts = 1, Quorum = arguments[4..] });
         Console.WriteLine("joined");
 
         var command = Task.Factory.StartNew(
@@ -32,8 +32,8 @@ internal static class ShareProgram
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
         for (var number = int.Parse(arguments[3], CultureInfo.InvariantCulture); !command.IsCompleted; number++)
         {
-            if (await node.Orders.AppendAsync(new Order(number, $"customer {number % 100}")) is Appended)
-                Record(published, number, 0);
+            await node.Orders.PublishAsync(new Order(number, $"customer {number % 100}"));
+            Record(published, number, 0);
             await timer.WaitForNextTickAsync();
         }
         Record(published, int.MinValue, 0); // marks the end
