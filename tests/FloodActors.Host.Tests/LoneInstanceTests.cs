@@ -21,7 +21,8 @@ public sealed class LoneInstanceTests : InFolder
 
         Assert.True((await last.StatsAsync()).IsCaughtUp);
         // The append asks for two replicas. It would wait for a day unless the node gives up because it has no peers.
-        var appended = await last.AppendAsync("order", Saved.OnPeers(2) with { Within = TimeSpan.FromDays(1) })
+        var onTwoPeers = DurabilityLevel.OnPeers(2) with { Timeout = TimeSpan.FromDays(1) };
+        var appended = await last.AppendAsync("order", onTwoPeers)
             .WaitAsync(TimeSpan.FromSeconds(TestTimeouts.Seconds)).OrThrow();
         Assert.Equal((true, 0), (appended.IsOnDisk, appended.PeerDisks));
         await last.LeaveAsync();

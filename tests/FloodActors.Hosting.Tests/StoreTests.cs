@@ -94,7 +94,7 @@ public sealed class StoreTests : InFolder
         using var host = await Start("content", null, ("Flood:Store:OnFailure", onFailure));
         var (health, flood) =
             (host.Services.GetRequiredService<HealthCheckService>(), host.Services.GetRequiredService<Flood>());
-        await flood.AppendAsync("one", Saved.OnDisk);
+        await flood.AppendAsync("one", DurabilityLevel.OnDisk);
         Assert.Equal(HealthStatus.Healthy, (await TestHostHelpers.CheckHealth(host)).Status);
 
         System.IO.File.Delete(File);

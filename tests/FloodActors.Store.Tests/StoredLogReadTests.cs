@@ -63,7 +63,7 @@ public sealed class StoredLogReadTests : InFolder
         Assert.Equal((0, 0, null), (file.Look().First, file.Look().Next, file.Look().Oldest));
         for (var i = 0; i < 10; i++) await node.Append($"{i}");
         await node.Flood.Topic<int[]>("numbers").AppendAsync([1, 2]);
-        await node.Flood.AppendAsync("last", Saved.OnDisk);
+        await node.Flood.AppendAsync("last", DurabilityLevel.OnDisk);
 
         Assert.Equal("last", (await Read(file.ReadAsync()))[^1].AsText());
         var look = file.Look();
@@ -102,7 +102,7 @@ public sealed class StoredLogReadTests : InFolder
         using var gauges = new MetricGaugeReader();
         await using var node = Node("figures");
         for (var i = 0; i < 10; i++) await node.Append($"{i}");
-        await node.Flood.AppendAsync("last", Saved.OnDisk);
+        await node.Flood.AppendAsync("last", DurabilityLevel.OnDisk);
 
         var store = (await node.Flood.StatsAsync()).Store!;
         Assert.Equal((11, 0, TimeSpan.Zero, null), (store.Messages, store.Unsaved, store.Behind, store.Failure));

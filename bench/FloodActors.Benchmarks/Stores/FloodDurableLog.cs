@@ -29,8 +29,8 @@ internal sealed class FloodDurableLog : IDurableMessageLog
 
     public async Task Publish(byte[] message)
     {
-        if (await _flood.AppendAsync(FloodPayload.Bytes(message), Saved.OnDisk) is not Appended { IsOnDisk: true } and
-            var answer)
+        var answer = await _flood.AppendAsync(FloodPayload.Bytes(message), DurabilityLevel.OnDisk);
+        if (answer is not Appended { IsOnDisk: true })
             throw new InvalidOperationException($"The append is not durable: {answer}");
     }
 

@@ -130,7 +130,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             .ConfigureAwait(false);
         var unknown = rows.FindAll(row => latest[row] is null);
         var results = await flood.AppendDeferredAsync(
-            unknown.Select(row => (row.Kind, keeper.HeaderOf(row), row.Body)), Saved.OnDisk).ConfigureAwait(false);
+            unknown.Select(row => (row.Kind, keeper.HeaderOf(row), row.Body)), DurabilityLevel.OnDisk)
+            .ConfigureAwait(false);
         // Delete a row if the relay has meanwhile applied a later row with the same schedule id, which replaces it.
         var replaced = rows.FindAll(
             row => latest[row]?.Row is { } other && other.Outbox == outbox && other.Id > row.Id);

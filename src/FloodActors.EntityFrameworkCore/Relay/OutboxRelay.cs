@@ -118,7 +118,8 @@ internal sealed class OutboxRelay(
         if (keeper is not null) await keeper.RememberGroupsAsync(table, rows, cancellation).ConfigureAwait(false);
         var count = await sequencer.SequenceAsync(table, rows, cancellation).ConfigureAwait(false);
         var messages = rows.Take(count).Select(row => (row.Kind, HeaderOf(row), row.Body));
-        var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = DurabilityTimeout };
+        var level = DurabilityLevel.OnPeers(stores == PeerStoreState.Linked ? 1 : 0)
+            with { Timeout = DurabilityTimeout };
         var results = await flood.AppendDeferredAsync(messages, level).WaitAsync(cancellation).ConfigureAwait(false);
         var requiredPeers = stores == PeerStoreState.None ? 0 : 1;
         var outcomes = rows.Zip(results).ToLookup(

@@ -43,16 +43,16 @@ public sealed record JobOccurrence(
     internal async Task<Appended> PublishAsync(Flood flood, CancellationToken cancellation)
     {
         var topic = TopicOf(flood, Job);
-        var until = flood.Settings.StorePath.Length == 0 ? (Saved?)null
+        var until = flood.Settings.StorePath.Length == 0 ? (DurabilityLevel?)null
             : await flood.Invoke(node => node.DueMessageDurability).ConfigureAwait(false);
         var result = await AppendAsync(until).ConfigureAwait(false);
         if (until is null || result.IsOnDisk || result.PeerDisks > 0) return result;
         // The short wait is meant for a peer. A slow local disk gets the usual timeout.
-        var repeated = await AppendAsync(Saved.OnDisk).ConfigureAwait(false);
-        FloodDurabilityException.ThrowIfNotReached(repeated, Saved.OnDisk, topic.Name);
+        var repeated = await AppendAsync(DurabilityLevel.OnDisk).ConfigureAwait(false);
+        FloodDurabilityException.ThrowIfNotReached(repeated, DurabilityLevel.OnDisk, topic.Name);
         return result;
 
-        Task<Appended> AppendAsync(Saved? level) =>
+        Task<Appended> AppendAsync(DurabilityLevel? level) =>
             topic.AppendAsync(this, new AppendOptions { Idempotent = true, Until = level }, cancellation).OrThrow();
     }
 }

@@ -30,7 +30,7 @@ internal sealed class PendingPeerCopies(MessageId id, long position, long keyCha
     /// <summary>True if this node does not store the message's topic.</summary>
     public bool IsUnstored { get; init; }
 
-    /// <inheritdoc cref="Saved.EndsWhenRefused"/>
+    /// <inheritdoc cref="DurabilityLevel.EndsWhenRefused"/>
     public bool EndsWhenRefused { get; init; }
 
     /// <summary>The payload size in bytes.</summary>

@@ -11,7 +11,7 @@ public sealed record Appended(MessageId Id, bool IsNew) : AppendResult
 {
     /// <summary>
     /// True if the message is known to be durable in this node's store. Set only if the append waited for durability;
-    /// see <see cref="Saved"/>.
+    /// see <see cref="DurabilityLevel"/>.
     /// </summary>
     public bool IsOnDisk { get; init; }
 

@@ -9,32 +9,33 @@ internal sealed partial class Node
     private static readonly TimeSpan ScheduleCopyTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>This node's store, and that of one peer if a linked store keeps the schedule.</summary>
-    public Saved ScheduleDurability => Saved.OnPeers(Expected.PeerStores.IsScheduleCopied ? 1 : 0)
-        with { Within = ScheduleCopyTimeout, EndsWhenRefused = true };
+    public DurabilityLevel ScheduleDurability => DurabilityLevel.OnPeers(Expected.PeerStores.IsScheduleCopied ? 1 : 0)
+        with { Timeout = ScheduleCopyTimeout, EndsWhenRefused = true };
 
     /// <summary>
     /// The durability level for appending a job that is to run immediately: this node's store, and one peer's store if
     /// a peer with a store is linked. Such a job is an ordinary message and not a scheduled one. Unlike with
     /// <see cref="ScheduleDurability"/>, the peer therefore need not support scheduled messages.
     /// </summary>
-    public static Saved JobDurability =>
-        Saved.OnPeers(1) with { Within = ScheduleCopyTimeout, EndsWhenRefused = true, NeedsLinkedStore = true };
+    public static DurabilityLevel JobDurability => DurabilityLevel.OnPeers(1)
+        with { Timeout = ScheduleCopyTimeout, EndsWhenRefused = true, NeedsLinkedStore = true };
 
     /// <summary>
     /// What a due message waits for. If this node does not store its topic, it is published as long as a link may
     /// lead to a node that does.
     /// </summary>
-    public Saved DueMessageDurability => Saved.OnPeers(Expected.PeerStores.State == PeerStoreState.Linked ? 1 : 0) with
-    {
-        Within = ScheduleCopyTimeout,
-        AllowsUnstoredTopic = Links.Exists(static link => link is { IsUp: true, Peer.IsStream: false }),
-    };
+    public DurabilityLevel DueMessageDurability =>
+        DurabilityLevel.OnPeers(Expected.PeerStores.State == PeerStoreState.Linked ? 1 : 0) with
+        {
+            Timeout = ScheduleCopyTimeout,
+            AllowsUnstoredTopic = Links.Exists(static link => link is { IsUp: true, Peer.IsStream: false }),
+        };
 
     public ScheduleMonitor ScheduleMonitor => field ??= new(_context, Expected.PeerStores);
 
     /// <summary>Applies a change. With a store, the call completes when it or a newer one is durable.</summary>
     public void ChangeSchedule(
-        ScheduleChange change, Saved until, ICompletion<AppendResult> answer, MonotonicAndWallTime at)
+        ScheduleChange change, DurabilityLevel until, ICompletion<AppendResult> answer, MonotonicAndWallTime at)
     {
         if (!Begin(at, answer)) return;
         var before = State.Keys.Changes;

@@ -86,9 +86,9 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
     public void CompleteWhenDurable(in AppendRequest request, Appended appended)
     {
         var until = request.Until!.Value;
-        if (until.NeedsLinkedStore && !PeerStoreTracker.IsAnyLinked(node)) until = Saved.OnDisk;
+        if (until.NeedsLinkedStore && !PeerStoreTracker.IsAnyLinked(node)) until = DurabilityLevel.OnDisk;
         var (log, keys) = (node.State.Log, node.State.Keys);
-        var (now, timeoutMs) = (node.At.Now, (long)until.Within.TotalMilliseconds);
+        var (now, timeoutMs) = (node.At.Now, (long)until.Timeout.TotalMilliseconds);
         _nextTimeoutAt = Math.Min(_nextTimeoutAt, now + timeoutMs);
         var isUnstored = keys.Topics.IsUnstored(request.Header);
         _mayComplete |= !appended.IsNew || isUnstored || node.State.StoredLog.HasFailed;

@@ -60,7 +60,7 @@ public sealed record SimulatedAppend(TimeSpan At, int Node, int Size, int Conten
     internal IReadOnlyDictionary<string, string>? Headers { get; init; }
 
     /// <summary>The durability level that the caller waits for, or null for memory only.</summary>
-    internal Saved? Until { get; init; }
+    internal DurabilityLevel? Until { get; init; }
 
     /// <summary>
     /// Whether a subscriber makes this append. If the subscriber's message handler is running at that time, the append

@@ -186,11 +186,11 @@ internal sealed class DurabilityChecker(SimWorld world, Oracle oracle) : Invaria
     }
 
     /// <summary>Checks the result of an append that waited for durability.</summary>
-    public void CheckDurableAppend(SimNode node, Saved until, FloodActors.Appended appended, long askedAt)
+    public void CheckDurableAppend(SimNode node, DurabilityLevel until, FloodActors.Appended appended, long askedAt)
     {
         Oracle.Appends.Sync(node);
         var index = Model.IndexOf(appended.Id);
-        var limit = SimWorld.Micros(until.Within) + (2 * World.TickMicros);
+        var limit = SimWorld.Micros(until.Timeout) + (2 * World.TickMicros);
         // Check the append's durability timeout, which starts when the node processes the append. That time is known
         // here only if no other node appended the same value.
         var processedAt = Model.Messages[index].AppendedAt;
@@ -199,7 +199,7 @@ internal sealed class DurabilityChecker(SimWorld world, Oracle oracle) : Invaria
         {
             Break(Guarantee.Alive,
                 $"{node.Name} completed a durable append after {Ms(World.Time - processedAt)} ms; the timeout is "
-                    + $"{Ms(SimWorld.Micros(until.Within))} ms");
+                    + $"{Ms(SimWorld.Micros(until.Timeout))} ms");
         }
         if (Oracle.Promptness.IsFaultFree && Oracle.Promptness.AbsentNodes.Count == 0 && node.Store is not null
             && !appended.IsOnDisk)

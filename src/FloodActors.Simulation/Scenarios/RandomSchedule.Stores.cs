@@ -49,7 +49,10 @@ public static partial class RandomSchedule
             [
                 .. options.Appends.Select(append => append.Stream is null && options.Disks.Contains(append.Node)
                     && random.Chance(share)
-                        ? append with { Until = Saved.OnPeers(random.Next(max + 1)) with { Within = Within(random) } }
+                        ? append with
+                        {
+                            Until = DurabilityLevel.OnPeers(random.Next(max + 1)) with { Timeout = Within(random) },
+                        }
                         : append),
             ],
         };

@@ -21,7 +21,7 @@ public readonly record struct AppendOptions
     /// The durability level (write concern) to reach before the append completes. Null to complete when the message is
     /// in memory.
     /// </summary>
-    public Saved? Until { get; init; }
+    public DurabilityLevel? Until { get; init; }
 
     /// <summary>
     /// Whether to bypass deduplication, so that the append creates a new message even if an equal value was appended

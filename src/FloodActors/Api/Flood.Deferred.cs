@@ -28,7 +28,7 @@ public sealed partial class Flood
     /// </summary>
     /// <exception cref="FloodRejectedException">The node is leaving, or the node or its store has failed.</exception>
     internal async Task<AppendResult[]> AppendDeferredAsync(
-        IEnumerable<(PayloadKind Kind, byte[] Header, byte[] Body)> messages, Saved until)
+        IEnumerable<(PayloadKind Kind, byte[] Header, byte[] Body)> messages, DurabilityLevel until)
     {
         var appends = new List<Task<AppendResult>>();
         // Concurrent appends keep their order, and share one fsync.
@@ -61,7 +61,8 @@ public sealed partial class Flood
     /// Appends one message, and paces the caller. The message is checked again, because a node with other settings may
     /// have encoded it. If the append queue rejects the message, the task is already complete.
     /// </summary>
-    private async Task<AppendResult> AppendDeferredAsync(PayloadKind kind, byte[] header, byte[] body, Saved until)
+    private async Task<AppendResult> AppendDeferredAsync(
+        PayloadKind kind, byte[] header, byte[] body, DurabilityLevel until)
     {
         if (body.Length > Settings.MaxMessageSize)
             return new Rejected(Reject(PayloadCodec.TooLarge(body.Length, Settings.MaxMessageSize)));

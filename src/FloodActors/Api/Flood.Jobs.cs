@@ -23,12 +23,12 @@ public sealed partial class Flood
         // disk can miss that timeout too. In that case append the message again: the node recognizes the duplicate,
         // stores nothing new, and waits for the local disk alone with the normal timeout.
         if (!appended.IsOnDisk)
-            appended = await EnqueueAsync(Traced(Until(Saved.OnDisk))).WaitAsync(cancellation).OrThrow()
+            appended = await EnqueueAsync(Traced(Until(DurabilityLevel.OnDisk))).WaitAsync(cancellation).OrThrow()
                 .ConfigureAwait(false);
-        FloodDurabilityException.ThrowIfNotReached(appended, Saved.OnDisk, topic);
+        FloodDurabilityException.ThrowIfNotReached(appended, DurabilityLevel.OnDisk, topic);
         return appended.Id;
 
-        PreparedAppend Until(Saved level) => append with { Request = append.Request with { Until = level } };
+        PreparedAppend Until(DurabilityLevel level) => append with { Request = append.Request with { Until = level } };
     }
 
     /// <summary>

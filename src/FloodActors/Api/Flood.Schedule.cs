@@ -41,7 +41,7 @@ public sealed partial class Flood
         IssueChangeAsync(topic, TopicCodecAndKey.Checked(nameof(id), id, TopicCodecAndKey.MaxKey), null);
 
     /// <summary>Applies a change. The default durability is <see cref="Nodes.Node.ScheduleDurability"/>.</summary>
-    internal async Task<AppendResult> ChangeScheduleAsync(ScheduleChange change, Saved? until = null)
+    internal async Task<AppendResult> ChangeScheduleAsync(ScheduleChange change, DurabilityLevel? until = null)
     {
         var result = CheckSize(change) is { } tooLarge ? new Rejected(tooLarge)
             : await AwaitAppendAsync(Call<AppendResult>((node, answer, at) =>
@@ -51,8 +51,9 @@ public sealed partial class Flood
     }
 
     /// <summary>Returns the messages to publish, their durability, and the due time of the next message.</summary>
-    internal Task<(List<ScheduledMessage> Batch, Saved Until, long NextDueTicks)> TakeScheduledBatchAsync(long ticks) =>
-        Call<(List<ScheduledMessage>, Saved, long)>((node, answer, at) => answer.Complete(
+    internal Task<(List<ScheduledMessage> Batch, DurabilityLevel Until, long NextDueTicks)> TakeScheduledBatchAsync(
+        long ticks) =>
+        Call<(List<ScheduledMessage>, DurabilityLevel, long)>((node, answer, at) => answer.Complete(
             (node.TakeScheduledBatch(ticks, at), node.DueMessageDurability, node.State.Keys.Schedule.NextDueTicks)));
 
     private async Task<(ScheduleChange Change, bool IsWaiting)> IssueChangeAsync(

@@ -143,7 +143,7 @@ public sealed partial class Flood : IExtension
     /// payload does not cause an exception.
     /// </returns>
     [OverloadResolutionPriority(1)] // makes a call that passes `default` bind to this overload
-    public Task<AppendResult> AppendAsync(FloodPayload payload, Saved until) =>
+    public Task<AppendResult> AppendAsync(FloodPayload payload, DurabilityLevel until) =>
         AppendPayloadAsync(payload, new AppendOptions { Until = until });
 
     /// <inheritdoc cref="AppendAsync(FloodPayload)"/>
@@ -152,11 +152,12 @@ public sealed partial class Flood : IExtension
     public Task<AppendResult> AppendAsync(FloodPayload payload, CancellationToken cancellation) =>
         AppendPayloadAsync(payload, default, cancellation);
 
-    /// <inheritdoc cref="AppendAsync(FloodPayload, Saved)"/>
+    /// <inheritdoc cref="AppendAsync(FloodPayload, DurabilityLevel)"/>
     /// <param name="payload">The payload.</param>
     /// <param name="until">The durability level.</param>
     /// <param name="cancellation">Cancels the wait. The message may still be appended.</param>
-    public Task<AppendResult> AppendAsync(FloodPayload payload, Saved until, CancellationToken cancellation) =>
+    public Task<AppendResult> AppendAsync(
+        FloodPayload payload, DurabilityLevel until, CancellationToken cancellation) =>
         AppendPayloadAsync(payload, new AppendOptions { Until = until }, cancellation);
 
     /// <summary>Appends a message without waiting (fire and forget).</summary>

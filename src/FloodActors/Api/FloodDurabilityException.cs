@@ -6,7 +6,7 @@ namespace FloodActors;
 /// </summary>
 public sealed class FloodDurabilityException : Exception
 {
-    private FloodDurabilityException(string message, Appended result, Saved required)
+    private FloodDurabilityException(string message, Appended result, DurabilityLevel required)
         : base(message) =>
             (Id, IsOnDisk, PeerDisks, Required) = (result.Id, result.IsOnDisk, result.PeerDisks, required);
 
@@ -14,7 +14,7 @@ public sealed class FloodDurabilityException : Exception
     public MessageId Id { get; }
 
     /// <summary>The durability level that was requested.</summary>
-    public Saved Required { get; }
+    public DurabilityLevel Required { get; }
 
     /// <inheritdoc cref="Appended.IsOnDisk"/>
     public bool IsOnDisk { get; }
@@ -22,7 +22,7 @@ public sealed class FloodDurabilityException : Exception
     /// <inheritdoc cref="Appended.PeerDisks"/>
     public int PeerDisks { get; }
 
-    internal static void ThrowIfNotReached(Appended result, Saved? requested, string topic)
+    internal static void ThrowIfNotReached(Appended result, DurabilityLevel? requested, string topic)
     {
         if (requested is not { } required || (result.IsOnDisk && result.PeerDisks >= required.Peers)) return;
         var shortfall = result.IsOnDisk

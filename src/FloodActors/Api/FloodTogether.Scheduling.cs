@@ -72,15 +72,16 @@ public static partial class FloodTogether
     /// store, but throws only if this node's disk lacks the change. A node without a store skips the durability check.
     /// </summary>
     internal static async Task ApplyScheduleChangeAsync(
-        Flood flood, string topic, ScheduleChange change, Saved? required, CancellationToken cancellation)
+        Flood flood, string topic, ScheduleChange change, DurabilityLevel? required, CancellationToken cancellation)
     {
         var result = await AttemptAsync(required).ConfigureAwait(false);
         if (flood.Settings.StorePath.Length == 0) return;
         // The short default wait is meant for a peer. A slow local disk gets the usual timeout.
-        if (required is null && !result.IsOnDisk) result = await AttemptAsync(Saved.OnDisk).ConfigureAwait(false);
-        FloodDurabilityException.ThrowIfNotReached(result, required ?? Saved.OnDisk, topic);
+        if (required is null && !result.IsOnDisk)
+            result = await AttemptAsync(DurabilityLevel.OnDisk).ConfigureAwait(false);
+        FloodDurabilityException.ThrowIfNotReached(result, required ?? DurabilityLevel.OnDisk, topic);
 
-        Task<Appended> AttemptAsync(Saved? until) =>
+        Task<Appended> AttemptAsync(DurabilityLevel? until) =>
             flood.ChangeScheduleAsync(change, until).WaitAsync(cancellation).OrThrow();
     }
 }

@@ -16,5 +16,5 @@ public sealed record ScheduleOptions
     /// The durability level that the call must reach. With null, the call needs this node's store, and waits up to two
     /// seconds for that of a linked peer.
     /// </summary>
-    public Saved? Durability { get; init; }
+    public DurabilityLevel? Durability { get; init; }
 }

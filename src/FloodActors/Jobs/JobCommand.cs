@@ -127,9 +127,9 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
         // peer cannot hold it up. If neither disk has confirmed the request by then, the local one may just be slow.
         // The second append therefore repeats the request, and waits only for the local disk, with a longer timeout.
         else if (!await IsStoredAsync(Node.JobDurability).ConfigureAwait(false)
-            && !await IsStoredAsync(Saved.OnDisk).ConfigureAwait(false)) throw NotStored();
+            && !await IsStoredAsync(DurabilityLevel.OnDisk).ConfigureAwait(false)) throw NotStored();
 
-        async Task<bool> IsStoredAsync(Saved? until) => await GroupMessageDto.TopicOf(flood).AppendAsync(
+        async Task<bool> IsStoredAsync(DurabilityLevel? until) => await GroupMessageDto.TopicOf(flood).AppendAsync(
             GroupMessageCodec.Encode(envelope, request), new AppendOptions { Until = until }, cancellation)
             .OrThrow().ConfigureAwait(false) is { IsOnDisk: true } or { PeerDisks: > 0 };
     }

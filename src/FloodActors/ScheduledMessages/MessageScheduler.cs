@@ -120,7 +120,7 @@ internal sealed class MessageScheduler : IMessageScheduler
     }
 
     /// <summary>Publishes the whole batch before it removes any message, so that the removals delay none.</summary>
-    private async Task PublishAsync(List<ScheduledMessage> batch, Saved until, CancellationToken cancellation)
+    private async Task PublishAsync(List<ScheduledMessage> batch, DurabilityLevel until, CancellationToken cancellation)
     {
         var results = new List<AppendResult>();
         try

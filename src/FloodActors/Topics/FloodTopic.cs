@@ -112,12 +112,12 @@ public sealed partial class FloodTopic<T>
     }
 
     /// <summary>Appends a value and waits for a durability level.</summary>
-    /// <inheritdoc cref="Flood.AppendAsync(FloodPayload, Saved)"/>
+    /// <inheritdoc cref="Flood.AppendAsync(FloodPayload, DurabilityLevel)"/>
     /// <param name="value">The value.</param>
     /// <param name="until">The durability level, for example <see cref="DurabilityLevel.OnDisk"/>.</param>
     /// <param name="key">The key whose value to set, at most 128 bytes of UTF-8; null for a message without a
     /// key.</param>
-    public Task<AppendResult> AppendAsync(T value, Saved until, string? key = null) =>
+    public Task<AppendResult> AppendAsync(T value, DurabilityLevel until, string? key = null) =>
         AppendAsync(value, new AppendOptions { Key = key, Until = until });
 
     /// <summary>Appends a value without waiting (fire and forget).</summary>

@@ -7,5 +7,5 @@ public sealed record MapWriteOptions
     public TimeSpan? TimeToLive { get; init; }
 
     /// <inheritdoc cref="PublishOptions.Durability"/>
-    public Saved? Durability { get; init; }
+    public DurabilityLevel? Durability { get; init; }
 }

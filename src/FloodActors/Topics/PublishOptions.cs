@@ -8,7 +8,7 @@ public sealed record PublishOptions
     /// <see cref="DurabilityLevel.OnPeers"/>. It requires a store. With null, the call completes when the message is in
     /// this node's memory.
     /// </summary>
-    public Saved? Durability { get; init; }
+    public DurabilityLevel? Durability { get; init; }
 
     /// <summary>
     /// Text that travels beside the value, such as a tenant or a correlation id. Names are case-sensitive. All names

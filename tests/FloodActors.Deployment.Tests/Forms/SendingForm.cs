@@ -13,7 +13,7 @@ internal sealed record SendingForm(string Name, Func<Outgoing, Task> Send)
         {
             HasHeaders = true,
         },
-        OnDisk = new("AppendAsync(saved)", one => one.Topic.AppendAsync(one.Body, Saved.OnDisk).OrThrow())
+        OnDisk = new("AppendAsync(saved)", one => one.Topic.AppendAsync(one.Body, DurabilityLevel.OnDisk).OrThrow())
         {
             NeedsStore = true,
         };
@@ -38,11 +38,12 @@ internal sealed record SendingForm(string Name, Func<Outgoing, Task> Send)
             new("Append", one => OrThrow(one.Flood.Append(one.Payload))),
             new("AppendAsync", one => one.Flood.AppendAsync(one.Payload).OrThrow()),
             new("AppendAsync(token)", one => one.Flood.AppendAsync(one.Payload, CancellationToken.None).OrThrow()),
-            new("AppendAsync(saved)", one => one.Flood.AppendAsync(one.Payload, Saved.OnDisk).OrThrow())
+            new("AppendAsync(saved)", one => one.Flood.AppendAsync(one.Payload, DurabilityLevel.OnDisk).OrThrow())
             {
                 NeedsStore = true,
             },
-            new("AppendAsync(saved, token)", one => one.Flood.AppendAsync(one.Payload, Saved.OnDisk, default).OrThrow())
+            new("AppendAsync(saved, token)",
+                one => one.Flood.AppendAsync(one.Payload, DurabilityLevel.OnDisk, default).OrThrow())
             {
                 NeedsStore = true,
             }),

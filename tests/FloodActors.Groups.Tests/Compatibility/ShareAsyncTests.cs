@@ -102,7 +102,7 @@ public sealed class ShareAsyncTests : InFolder
 
         var others = node.Flood.Topic<byte[]>("others");
         while (await node.Orders.ReadAsync().AnyAsync())
-            Assert.IsType<Appended>(await others.AppendAsync(new byte[60_000], Saved.OnDisk));
+            Assert.IsType<Appended>(await others.AppendAsync(new byte[60_000], DurabilityLevel.OnDisk));
         await node.Orders.AppendAsync(new Order(Orders, ""));
         release.SetResult();
         await Eventually.Holds(() => last == Orders, "the last order is handled");

@@ -83,7 +83,7 @@ public sealed class MutatedRecordTests : InFolder
             await AppendAsync(node, "$flood.shared", keys[i % 2], mutator.Mutate(values[i % 2]));
             await AppendAsync(node, "$flood.votes", $"{i}", mutator.Mutate(votes[i % votes.Length]));
         }
-        await node.Orders.AppendAsync(new Order(1, "Ann"), new AppendOptions { Until = Saved.OnDisk });
+        await node.Orders.AppendAsync(new Order(1, "Ann"), new AppendOptions { Until = DurabilityLevel.OnDisk });
         await Eventually.Holds(() => handled.Contains(1), "a later message is handled");
 
         await node.Abort();

@@ -138,7 +138,8 @@ public sealed class JobQueueTests(ITestOutputHelper output) : InFolder
         {
             for (var number = 0; number < 1_000_000; number++)
             {
-                var options = number % 10_000 == 9_999 ? new PublishOptions { Durability = Saved.OnDisk } : null;
+                var options = number % 10_000 == 9_999
+                    ? new PublishOptions { Durability = DurabilityLevel.OnDisk } : null;
                 await node.Orders.PublishAsync(new Order(number, $"{number % 4}"), options);
             }
         }

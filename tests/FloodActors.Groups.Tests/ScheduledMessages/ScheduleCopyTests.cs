@@ -98,7 +98,7 @@ public sealed class ScheduleCopyTests : InFolder
     {
         await using var shop = Create("shop").Start();
         await using var other = await JoinAsync("other", shop, OrdersOff);
-        var until = Saved.OnPeers(1) with { Within = 2 * Eventually.DefaultTimeout };
+        var until = DurabilityLevel.OnPeers(1) with { Timeout = 2 * Eventually.DefaultTimeout };
         var users = shop.Orders.PublishAsync(new Order(1, "ann"), new() { Durability = until });
         var row = shop.Flood.Defer("orders", shop.Orders.PreparePublish(new Order(2, "bob"), new(), default));
         var results = await shop.Flood.AppendDeferredAsync([(row.Kind, row.Header!, row.Body.ToArray())], until)

@@ -118,7 +118,7 @@ Console.WriteLine("The service has stopped.");
 
 async Task<FloodMessage> AppendAsync(FloodPayload payload)
 {
-    await flood.AppendAsync(payload, Saved.OnDisk);
+    await flood.AppendAsync(payload, DurabilityLevel.OnDisk);
     return await flood.ReadAsync().LastAsync(message => message.Topic is null);
 }
 

@@ -21,7 +21,7 @@ public sealed class PublishDeadlineTests(ITestOutputHelper output)
     public void Durable_publishes_are_stored_at_capacity_and_confirmed_again_afterwards(double load, string bottleneck)
     {
         var drainedAt = TimeSpan.FromSeconds(1 + (Math.Max(1, load) * Seconds / 0.9));
-        var level = Saved.OnPeers(bottleneck == "disk" ? 0 : 1) with { Within = s_deadline };
+        var level = DurabilityLevel.OnPeers(bottleneck == "disk" ? 0 : 1) with { Timeout = s_deadline };
         var world = new SimWorld(new SimulationOptions
         {
             Topology = Topology.Complete(2), Disks = new HashSet<int> { 0, 1 },

@@ -1,12 +1,13 @@
 namespace FloodActors.Store.Tests;
 
 /// <summary>
-/// Tests how long an append with <see cref="Saved.OnPeers"/> waits for a disconnected peer. After the
+/// Tests how long an append with <see cref="DurabilityLevel.OnPeers"/> waits for a disconnected peer. After the
 /// <c>alone-after</c> timeout, the node stops waiting for replicas.
 /// </summary>
 public sealed class DurableAppendWithoutPeersTests : StoreTestBase
 {
-    private static readonly Saved OnOnePeer = Saved.OnPeers(1) with { Within = TimeSpan.FromDays(1) };
+    private static readonly DurabilityLevel OnOnePeer =
+        DurabilityLevel.OnPeers(1) with { Timeout = TimeSpan.FromDays(1) };
 
     [Fact]
     public async Task Replicated_append_waits_for_a_peer_that_restarts_before_the_run_alone_timeout()
@@ -19,7 +20,7 @@ public sealed class DurableAppendWithoutPeersTests : StoreTestBase
         await Eventually.Holds(() => node.Events.OfType<PeerDisconnected>().Any(), "the link has closed");
 
         var append = node.Flood.AppendAsync("order", OnOnePeer);
-        await node.Flood.AppendAsync("later", Saved.OnDisk);
+        await node.Flood.AppendAsync("later", DurabilityLevel.OnDisk);
         Assert.False(append.IsCompleted);
         peer.Start();
         await peer.Flood.ConnectAsync(node.Address);

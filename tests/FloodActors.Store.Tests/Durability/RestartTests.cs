@@ -71,7 +71,7 @@ public sealed partial class RestartTests : InFolder
             },
             "b has stored its replication checkpoint for a");
         await b.Leave();
-        for (var i = 0; i < 50; i++) await a.Flood.AppendAsync(new string('x', 100_000), Saved.OnDisk);
+        for (var i = 0; i < 50; i++) await a.Flood.AppendAsync(new string('x', 100_000), DurabilityLevel.OnDisk);
         Assert.Empty(a.Log);
         b.Start();
         await b.Flood.ConnectAsync(a.Address);
@@ -99,7 +99,7 @@ public sealed partial class RestartTests : InFolder
         a.Start();
         b.Start();
         for (var i = 0; i < 800; i++) Assert.Null(a.Flood.Append($"m{i}"));
-        await a.Flood.AppendAsync("last", Saved.OnDisk);
+        await a.Flood.AppendAsync("last", DurabilityLevel.OnDisk);
         await b.Flood.ConnectAsync(a.Address);
 
         await Eventually.Holds(() => b.Delivered.Contains("last"), "b has received the last message");
@@ -132,7 +132,7 @@ public sealed partial class RestartTests : InFolder
         await using var node = new RestartableNode("a", Folder);
         node.Start();
         await node.Flood.Topic<string>("settings").AppendAsync("blue", "colour");
-        await node.Flood.AppendAsync("one", Saved.OnDisk);
+        await node.Flood.AppendAsync("one", DurabilityLevel.OnDisk);
         var copy = Path.Combine(Folder, "copy.db");
         await node.Flood.BackupAsync(copy);
         await Assert.ThrowsAsync<FloodStoreException>(() => node.Flood.BackupAsync(copy));

@@ -23,7 +23,7 @@ internal static class AppendAndSubscribeProgram
         {
             var text = $"{name} {Environment.ProcessId} {number}";
             if (number % 5 > 0) flood.Append(text);
-            else if (await flood.AppendAsync(text, FloodActors.Saved.OnDisk) is Appended { IsOnDisk: true })
+            else if (await flood.AppendAsync(text, FloodActors.DurabilityLevel.OnDisk) is Appended { IsOnDisk: true })
                 Console.WriteLine(KillableNodeProcess.SavedPrefix + text);
             await pause.WaitForNextTickAsync();
         }

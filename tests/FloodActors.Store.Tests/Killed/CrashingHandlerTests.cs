@@ -26,7 +26,7 @@ public sealed class CrashingHandlerTests : StoreTestBase
         node.Start();
         var jobs = node.Flood.Topic<string>("jobs");
         if (isFirstRun)
-            foreach (var job in new[] { "good", "poison", "last" }) await jobs.AppendAsync(job, Saved.OnDisk);
+            foreach (var job in new[] { "good", "poison", "last" }) await jobs.AppendAsync(job, DurabilityLevel.OnDisk);
         var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         var subscription = await jobs.SubscribeAsync(
             context =>

@@ -138,7 +138,7 @@ public sealed class PerTopicRetentionTests : StoreTestBase
         var (prices, orders) = (Topic("prices.eur"), Topic("orders"));
         for (var i = 0; i < 3000; i++)
         {
-            if (i % 300 == 150) await orders.AppendAsync($"o{i}", Saved.OnDisk).OrThrow();
+            if (i % 300 == 150) await orders.AppendAsync($"o{i}", DurabilityLevel.OnDisk).OrThrow();
             await prices.AppendAsync($"p{i}").OrThrow();
         }
         await Eventually.HoldsAsync(

@@ -27,7 +27,7 @@ public sealed class UnhandledMessageRetentionTests : StoreTestBase
             Capacity = 10, StoreKeepUnhandled = TimeSpan.FromDays(days),
         });
         node.Start();
-        Assert.IsType<Appended>(await node.Flood.AppendAsync("new", Saved.OnDisk));
+        Assert.IsType<Appended>(await node.Flood.AppendAsync("new", DurabilityLevel.OnDisk));
 
         if (isDeleted)
             await Eventually.Holds(() => node.Events.OfType<SubscriberMissed>().Any(), "an event reports the loss");

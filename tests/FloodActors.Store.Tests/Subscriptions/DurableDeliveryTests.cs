@@ -29,7 +29,7 @@ public sealed class DurableDeliveryTests : StoreTestBase
             if (run == 0)
             {
                 string[] all = ["good", "poison 1", "poison 2", "last"];
-                await Task.WhenAll(all.Select(job => jobs.AppendAsync(job, Saved.OnDisk)));
+                await Task.WhenAll(all.Select(job => jobs.AppendAsync(job, DurabilityLevel.OnDisk)));
             }
             if (await ended.Task.WaitAsync(Eventually.DefaultTimeout) is { } poison)
             {

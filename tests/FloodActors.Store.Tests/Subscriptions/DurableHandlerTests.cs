@@ -33,8 +33,8 @@ public sealed class DurableHandlerTests : InFolder, IAsyncLifetime
     public async Task Publish_throws_if_the_durability_is_not_reached()
     {
         await Orders.PublishAsync(
-            "stored", new() { Durability = Saved.OnDisk with { Within = TimeSpan.FromMinutes(2) } });
-        var required = Saved.OnPeers(1) with { Within = TimeSpan.FromMilliseconds(50) };
+            "stored", new() { Durability = DurabilityLevel.OnDisk with { Timeout = TimeSpan.FromMinutes(2) } });
+        var required = DurabilityLevel.OnPeers(1) with { Timeout = TimeSpan.FromMilliseconds(50) };
         var error = await Assert.ThrowsAsync<FloodDurabilityException>(
             () => Orders.PublishAsync("alone", new() { Durability = required }));
         Assert.Equal((required, 0), (error.Required, error.PeerDisks));

@@ -17,7 +17,7 @@ public sealed class DurableRetryTests : StoreTestBase
         node.Start();
         var options = new SubscriptionOptions { DurableName = "billing", MaxAttempts = maxAttempts };
         var subscription = await SubscribeAsync(node, options, new RetryAfterException(TimeSpan.FromHours(1)));
-        await node.Flood.Topic<string>("jobs").PublishAsync("bad", new() { Durability = Saved.OnDisk });
+        await node.Flood.Topic<string>("jobs").PublishAsync("bad", new() { Durability = DurabilityLevel.OnDisk });
         await Eventually.Holds(() => node.Log.Any(line => line.Contains("threw")), "the first attempt has failed");
 
         for (var run = 0; run < 2; run++)

@@ -133,7 +133,7 @@ public sealed class DurableSubscriptionResumeTests : InFolder
         node.Start();
         await using (await node.Flood.Listen(new FloodCallbacks())) await node.Append("one");
 
-        var two = Assert.IsType<Appended>(await node.Flood.AppendAsync("two", Saved.OnDisk));
+        var two = Assert.IsType<Appended>(await node.Flood.AppendAsync("two", DurabilityLevel.OnDisk));
         Assert.True(two.IsOnDisk);
         Assert.Empty(node.Events.OfType<StoreFailed>());
         Assert.Empty(await node.Flood.SubscribersAsync());
@@ -146,18 +146,19 @@ public sealed class DurableSubscriptionResumeTests : InFolder
         await using var b = new RestartableNode("b", Folder);
         a.Start();
         b.Start();
-        var alone = Assert.IsType<Appended>(await a.Flood.AppendAsync("alone", Saved.OnDisk));
+        var alone = Assert.IsType<Appended>(await a.Flood.AppendAsync("alone", DurabilityLevel.OnDisk));
         await b.Flood.ConnectAsync(a.Address);
-        var both = Assert.IsType<Appended>(await a.Flood.AppendAsync("both", Saved.OnPeers(1)));
+        var both = Assert.IsType<Appended>(await a.Flood.AppendAsync("both", DurabilityLevel.OnPeers(1)));
         var key = Assert.IsType<Appended>(
-            await a.Flood.Topic<string>("t").AppendAsync("value", Saved.OnPeers(1), "key"));
+            await a.Flood.Topic<string>("t").AppendAsync("value", DurabilityLevel.OnPeers(1), "key"));
         // There is no second peer, so this append times out. On a busy disk, the timeout can precede the two fsyncs.
         var (three, timeout) = (both, TimeSpan.FromMilliseconds(300));
         await Eventually.HoldsAsync(
             async () =>
             {
                 three = Assert.IsType<Appended>(
-                    await a.Flood.AppendAsync($"three {Guid.NewGuid()}", Saved.OnPeers(2) with { Within = timeout }));
+                    await a.Flood.AppendAsync(
+                        $"three {Guid.NewGuid()}", DurabilityLevel.OnPeers(2) with { Timeout = timeout }));
                 return three is { IsOnDisk: true, PeerDisks: > 0 };
             },
             "both stores have synced a message before its timeout");
@@ -174,7 +175,7 @@ public sealed class DurableSubscriptionResumeTests : InFolder
         await using var node = new RestartableNode("a", Folder);
         node.Start();
         foreach (var text in new[] { "one", "two" }) await node.Append(text);
-        await node.Flood.AppendAsync("three", Saved.OnDisk); // puts all three in one batch
+        await node.Flood.AppendAsync("three", DurabilityLevel.OnDisk); // puts all three in one batch
         var first = node.Create(Props.Create(() => new SelfStoppingSubscriberActor(_handled, "one")));
         await node.Flood.Subscribe("billing", first, replay: true);
         await Eventually.HoldsAsync(

@@ -102,7 +102,7 @@ public sealed class PerTopicStorageTests : StoreTestBase
         for (var i = 0; i < 5; i++) await Topic(a, "alerts").AppendAsync($"a{i}");
         for (var i = 0; i < 3; i++) await Topic(a, "orders").AppendAsync($"o{i}");
         for (var i = 0; i < 300; i++) await Topic(a, "prices").AppendAsync($"p{i}");
-        Assert.True((await Topic(a, "prices").AppendAsync("last", Saved.OnDisk)).IsOnDisk());
+        Assert.True((await Topic(a, "prices").AppendAsync("last", DurabilityLevel.OnDisk)).IsOnDisk());
         b.Start();
         await b.Flood.ConnectAsync(a.Address);
         await Eventually.Holds(() => b.Delivered.Contains("last"), "b has received all messages");
@@ -168,7 +168,7 @@ public sealed class PerTopicStorageTests : StoreTestBase
             .SubscribeAsync(context => Task.Delay(Timeout.Infinite, context.Cancellation));
         for (var i = 2000; i < 4000; i++) await Topic(node, "prices").AppendAsync($"p{i}");
         await reader.StopAsync(new CancellationToken(canceled: true));
-        await Topic(node, "prices").AppendAsync("last", Saved.OnDisk);
+        await Topic(node, "prices").AppendAsync("last", DurabilityLevel.OnDisk);
         for (var i = 0; i < 8; i++)
             Assert.False(Assert.IsType<Appended>(await Topic(node, "orders").AppendAsync($"o{i}")).IsNew);
     }
@@ -187,7 +187,8 @@ public sealed class PerTopicStorageTests : StoreTestBase
         await b.Leave();
         for (var i = 0; i < 3000; i++)
         {
-            if (i % 300 == 150) Assert.True((await Topic(a, "orders").AppendAsync($"o{i}", Saved.OnDisk)).IsOnDisk());
+            if (i % 300 == 150)
+                Assert.True((await Topic(a, "orders").AppendAsync($"o{i}", DurabilityLevel.OnDisk)).IsOnDisk());
             await prices.AppendAsync($"p{i}");
         }
         Assert.Equal(10, (await a.Flood.StatsAsync()).Store!.Messages);
@@ -226,14 +227,14 @@ public sealed class PerTopicStorageTests : StoreTestBase
         foreach (var key in (string?[])[null, "EUR/USD"])
         {
             var rejected = Assert.IsType<Rejected>(
-                await prices.AppendAsync("1.09", new AppendOptions { Key = key, Until = Saved.OnDisk }));
+                await prices.AppendAsync("1.09", new AppendOptions { Key = key, Until = DurabilityLevel.OnDisk }));
             Assert.Equal(RejectReason.NoStore, rejected.Rejection.Reason);
             Assert.Contains("'prices.*: store = off'", rejected.Rejection.Message, StringComparison.Ordinal);
         }
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(
             () => prices.ListenAsync("billing", _ => Task.CompletedTask));
         Assert.Contains("'prices.*: store = off'", refused.Message, StringComparison.Ordinal);
-        Assert.True((await Topic(node, "orders").AppendAsync("one", Saved.OnDisk)).IsOnDisk());
+        Assert.True((await Topic(node, "orders").AppendAsync("one", DurabilityLevel.OnDisk)).IsOnDisk());
     }
 
     [Fact]

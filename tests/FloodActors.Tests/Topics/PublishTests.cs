@@ -67,7 +67,8 @@ public sealed class PublishTests
         var topic = node.Flood.Topic<byte[]>("bytes");
         Assert.Equal(RejectReason.TooLarge, await ReasonAsync(topic.PublishAsync(new byte[1024])));
         Assert.Equal(
-            RejectReason.NoStore, await ReasonAsync(topic.PublishAsync([1], new() { Durability = Saved.OnDisk })));
+            RejectReason.NoStore,
+            await ReasonAsync(topic.PublishAsync([1], new() { Durability = DurabilityLevel.OnDisk })));
         await Assert.ThrowsAnyAsync<OperationCanceledException>(
             () => topic.PublishAsync([1], new CancellationToken(canceled: true)));
         var wildcard = await Assert.ThrowsAsync<InvalidOperationException>(

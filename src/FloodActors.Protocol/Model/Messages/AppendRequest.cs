@@ -14,7 +14,7 @@ internal readonly record struct AppendRequest(
     /// The durability level that the append must reach before it completes, or null to complete once the message is in
     /// memory. If set, <c>Completion</c> must not be null.
     /// </summary>
-    public Saved? Until { get; init; }
+    public DurabilityLevel? Until { get; init; }
 
     /// <summary>
     /// The kind of caller. With backpressure (<c>on-lag = wait</c>), this is used to avoid a deadlock in which a slow

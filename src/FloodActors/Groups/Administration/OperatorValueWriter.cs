@@ -23,7 +23,7 @@ internal static class OperatorValueWriter
     {
         var hasStore = flood.Settings.StorePath.Length > 0;
         var stores = await flood.Invoke(node => node.Expected.PeerStores.State).ConfigureAwait(false);
-        var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = StoreTimeout };
+        var level = DurabilityLevel.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Timeout = StoreTimeout };
         var options = new AppendOptions { Key = key, Until = hasStore ? level : null, Lifetime = lifetime };
         var appended = await GroupValueDto.TopicOf(flood).AppendAsync(value, options).OrThrow().ConfigureAwait(false);
         if (hasStore && appended is { IsOnDisk: false, PeerDisks: 0 })

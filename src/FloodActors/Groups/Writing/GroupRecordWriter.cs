@@ -41,7 +41,7 @@ internal sealed class GroupRecordWriter(Flood flood, MemberGate gate, ILoggingAd
     }
 
     void IGroupRecordLog.Flush(GroupMessageDto record, long ticket) => _lastFlush = gate.Guard(gate.EnterAfterAsync(
-        _records.AppendAsync(record, new AppendOptions { Until = Saved.OnDisk }),
+        _records.AppendAsync(record, new AppendOptions { Until = DurabilityLevel.OnDisk }),
         (member, result) => member.OnFlushed(ticket, result is Appended { IsOnDisk: true })));
 
     /// <summary>

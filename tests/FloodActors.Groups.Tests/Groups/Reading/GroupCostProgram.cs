@@ -33,7 +33,8 @@ internal sealed class GroupCostProgram(string folder)
         for (var i = 1; i <= count; i++)
         {
             if (jobTopic is not null && i % 100 == 0) await flood.Topic<int>(jobTopic).PublishAsync(i);
-            await events.PublishAsync(text, i % 1_000 == 0 ? new PublishOptions { Durability = Saved.OnDisk } : null);
+            await events.PublishAsync(
+                text, i % 1_000 == 0 ? new PublishOptions { Durability = DurabilityLevel.OnDisk } : null);
         }
     }
 

@@ -16,13 +16,13 @@ public sealed class NewGroupInOldStoreTests : InFolder
             OnEvent = @event => Interlocked.Add(ref missed, @event is SubscriberMissed ? 1 : 0),
         });
         for (var i = 0; i < 300; i++) await node.Flood.Topic<string>("other").PublishAsync(new string('x', 10_000));
-        await node.Flood.AppendAsync("stored", Saved.OnDisk);
+        await node.Flood.AppendAsync("stored", DurabilityLevel.OnDisk);
         await Eventually.HoldsAsync(
             () => node.Flood.Invoke(one => one.State.StoredLog.State is { First: > 0, HasMoreToDelete: false }),
             "retention has finished");
 
         await using var consumer = await node.Orders.ConsumeAsync("billing", _ => Task.CompletedTask);
-        await node.Flood.AppendAsync("last", Saved.OnDisk);
+        await node.Flood.AppendAsync("last", DurabilityLevel.OnDisk);
 
         Assert.Equal(0, Interlocked.Read(ref missed));
     }

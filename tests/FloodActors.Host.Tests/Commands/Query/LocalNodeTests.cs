@@ -120,7 +120,7 @@ public sealed class LocalNodeTests : IAsyncLifetime, IDisposable
         var writing = Task.Run(async () =>
         {
             for (var i = 0; !stop.IsCancellationRequested; i++)
-                await _shop.Flood.AppendAsync($"{i}", Saved.OnDisk);
+                await _shop.Flood.AppendAsync($"{i}", DurabilityLevel.OnDisk);
         });
         await Eventually.Holds(() => End(_shop.File) > 0, "the node has stored a message");
         for (var i = 0; i < 20; i++)

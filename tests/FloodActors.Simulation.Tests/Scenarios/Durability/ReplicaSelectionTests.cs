@@ -70,7 +70,7 @@ public sealed class ReplicaSelectionTests
     [Fact]
     public void Append_with_a_short_timeout_turns_to_other_peers_in_time()
     {
-        var until = Saved.OnPeers(Replicas) with { Within = TimeSpan.FromMilliseconds(80) };
+        var until = DurabilityLevel.OnPeers(Replicas) with { Timeout = TimeSpan.FromMilliseconds(80) };
         var delays = Enumerable.Range(1, 4).Select(peer =>
             Observe(Publisher(5, until) with { Faults = [new FreezeFault(FaultAt, 3 * Second, peer)] }).MostWaiting);
 
@@ -83,19 +83,21 @@ public sealed class ReplicaSelectionTests
         var options = Publisher(5);
         var observed = Observe(options with
         {
-            Appends = [.. options.Appends.Select((one, i) => i == 150 ? one with { Until = Saved.OnPeers(4) } : one)],
+            Appends = [.. options.Appends.Select(
+                (one, i) => i == 150 ? one with { Until = DurabilityLevel.OnPeers(4) } : one)],
         });
 
         Assert.InRange(observed.LongestWaitMs, 1, 20);
     }
 
-    private static SimulationOptions Publisher(int nodes, Saved? until = null)
+    private static SimulationOptions Publisher(int nodes, DurabilityLevel? until = null)
     {
         var options = WithStores(Topology.Star(nodes), Appends, [.. Enumerable.Range(0, nodes)]);
         return options with
         {
             Settings = new FloodSettings { MessageId = MessageIdMode.Sequence },
-            Appends = [.. options.Appends.Select(append => append with { Until = until ?? Saved.OnPeers(Replicas) })],
+            Appends = [.. options.Appends.Select(
+                append => append with { Until = until ?? DurabilityLevel.OnPeers(Replicas) })],
         };
     }
 

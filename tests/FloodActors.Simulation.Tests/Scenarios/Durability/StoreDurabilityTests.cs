@@ -22,7 +22,7 @@ public sealed class StoreDurabilityTests
                 Appends =
                 [
                     new SimulatedAppend(Second / 4, 1, 100, 0),
-                    new SimulatedAppend(Second / 3, 1, 100, 1) { Until = Saved.OnPeers(1) },
+                    new SimulatedAppend(Second / 3, 1, 100, 1) { Until = DurabilityLevel.OnPeers(1) },
                 ],
                 Faults =
                 [
@@ -44,7 +44,7 @@ public sealed class StoreDurabilityTests
             Appends =
             [
                 new SimulatedAppend(Second, 0, 100, 0), append,
-                append with { At = 1.6 * Second, Until = Saved.OnPeers(1) },
+                append with { At = 1.6 * Second, Until = DurabilityLevel.OnPeers(1) },
             ],
             Faults =
             [

@@ -50,7 +50,7 @@ public sealed class UnstoredTopicTests
     {
         var options = StoreScenarios.WithStores(Topology.Star(3), 50, 0, 1, 2);
         var settings = options.Settings with { MessageId = ids };
-        var until = Saved.OnPeers(2) with { Within = StoreScenarios.Second };
+        var until = DurabilityLevel.OnPeers(2) with { Timeout = StoreScenarios.Second };
         return options with
         {
             Settings = settings,
