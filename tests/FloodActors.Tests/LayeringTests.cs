@@ -50,9 +50,10 @@ public sealed class LayeringTests
             .Select(a => a.AssemblyName).Where(IsNoTest).Order();
         Assert.Equal(
             [
-                "FloodActors", "FloodActors.Cluster", "FloodActors.Discovery", "FloodActors.EntityFrameworkCore",
-                "FloodActors.FusionCache", "FloodActors.Hosting", "FloodActors.PubSub", "FloodActors.SignalR",
-                "FloodActors.Simulation", "FloodActors.Store", "FloodActors.TestKit",
+                "FloodActors", "FloodActors.AspNetCore", "FloodActors.Cluster", "FloodActors.Discovery",
+                "FloodActors.EntityFrameworkCore", "FloodActors.FusionCache", "FloodActors.Hosting",
+                "FloodActors.PubSub", "FloodActors.SignalR", "FloodActors.Simulation", "FloodActors.Store",
+                "FloodActors.Streams", "FloodActors.TestKit",
             ],
             seen);
         var facade = typeof(Flood).Assembly.GetCustomAttributes<InternalsVisibleToAttribute>()
@@ -61,7 +62,7 @@ public sealed class LayeringTests
             [
                 "FloodActors.AspNetCore", "FloodActors.Cluster", "FloodActors.Discovery",
                 "FloodActors.EntityFrameworkCore", "FloodActors.FusionCache", "FloodActors.Host", "FloodActors.Hosting",
-                "FloodActors.PubSub", "FloodActors.SignalR", "FloodActors.TestKit",
+                "FloodActors.PubSub", "FloodActors.SignalR", "FloodActors.Streams", "FloodActors.TestKit",
             ],
             facade);
 

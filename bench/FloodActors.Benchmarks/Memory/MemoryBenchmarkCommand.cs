@@ -111,7 +111,7 @@ internal static class MemoryBenchmarkCommand
         await hub.StatsAsync();
         var before = LiveHeapBytes();
         foreach (var other in others) await other.ConnectAsync(hub.Actor);
-        await hub.WhenConnected(peers);
+        await hub.WhenConnectedAsync(peers);
         var bytes = LiveHeapBytes() - before;
         await system.Terminate();
         return new MemoryCostPerItem(

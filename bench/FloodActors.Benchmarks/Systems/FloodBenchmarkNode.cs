@@ -49,7 +49,7 @@ internal class FloodBenchmarkNode : IBenchmarkNode
             if (await Flood.ConnectAsync(setup.Addresses[to]) is ConnectRefused refused)
                 throw new InvalidOperationException(refused.Reason);
         }
-        await Flood.WhenConnected(links.Count(link => link.From == setup.Index || link.To == setup.Index));
+        await Flood.WhenConnectedAsync(links.Count(link => link.From == setup.Index || link.To == setup.Index));
     }
 
     public void Publish(byte[] message)

@@ -84,7 +84,7 @@ internal sealed class HttpApiHandlers(
     /// </summary>
     public async Task Subscribers(HttpContext context)
     {
-        var subscribers = await node.Flood.SubscribersAsync();
+        var subscribers = await node.Flood.Store.ListSubscriptionsAsync();
         var lags = (subscribers.Count == 0 ? [] : await node.Flood.GetGroupsAsync(context.RequestAborted))
             .Where(group => group.Topic is not null)
             .ToDictionary(group => (group.Name, group.Topic), group => (long?)group.Lag);

@@ -114,7 +114,8 @@ internal sealed class DashboardUpdateStream(
                 await node.Flood.ReadThroughputAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             peers = await node.Flood.PeersAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             subscribers =
-                await node.Flood.SubscribersAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
+                await node.Flood.Store.ListSubscriptionsAsync()
+                    .WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             undecodable = await MapView.ReadUndecodableAsync(node.Flood)
                 .WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             scheduleProblem = await ScheduledView.FindProblemAsync(node.Flood)

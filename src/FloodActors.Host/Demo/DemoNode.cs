@@ -52,7 +52,7 @@ internal sealed class DemoNode
                     _ = node.Flood.ConnectAsync(words[1]);
                     break;
                 case "ready":
-                    await node.Flood.WhenConnected(int.Parse(words[1], CultureInfo.InvariantCulture));
+                    await node.Flood.WhenConnectedAsync(int.Parse(words[1], CultureInfo.InvariantCulture));
                     self.Reply("ready");
                     break;
                 case "publish":

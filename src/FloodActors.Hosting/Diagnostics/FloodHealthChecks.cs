@@ -161,7 +161,8 @@ internal static class FloodHealthChecks
     /// </summary>
     private static async Task<string?> FindSubscriptionProblem(Flood flood)
     {
-        foreach (var subscriber in await flood.SubscribersAsync().WaitAsync(QueryTimeout).ConfigureAwait(false))
+        var subscribers = await flood.Store.ListSubscriptionsAsync().WaitAsync(QueryTimeout).ConfigureAwait(false);
+        foreach (var subscriber in subscribers)
         {
             // The dead letters of a recurring job are its failed runs, and they remain after the job has recovered.
             // They must not degrade the health check forever, so skip the job's subscription if the job is no longer

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace FloodActors;
 
 /// <summary>A set of payload kinds, for peers that accept only some kinds.</summary>
@@ -31,8 +29,7 @@ public enum PayloadKinds : byte
 /// value.
 /// </summary>
 /// <param name="Id">The peer's id, which is required and must be unique among the node's peers.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StreamPeer(string Id)
+internal sealed record StreamPeer(string Id)
 {
     /// <summary>A human-readable address.</summary>
     public string Address { get; init; } = "stream";

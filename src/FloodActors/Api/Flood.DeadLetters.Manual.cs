@@ -1,12 +1,10 @@
-using System.ComponentModel;
 using FloodActors.Storage;
 using FloodActors.Subscriptions;
 
 namespace FloodActors;
 
-/// <content>Lets a consumer manage its dead-letter queue itself. This is for consumers that commit their own offsets
-/// with <see cref="SetPlaceAsync"/>, because they complete messages out of order or on another node. The usual commands
-/// list and retry these dead letters too.</content>
+/// <content>Lets a consumer group manage its dead-letter queue itself, because it completes messages out of order and
+/// on other nodes. The usual commands list and retry these dead letters too.</content>
 public sealed partial class Flood
 {
     /// <summary>
@@ -15,17 +13,15 @@ public sealed partial class Flood
     /// <param name="name">The subscription's name.</param>
     /// <param name="failed">The message and the reason for the failure.</param>
     /// <param name="topic">The subscription's topic; null if it covers all messages.</param>
+    /// <param name="isLogged">Whether the caller has already logged the failure.</param>
+    /// <param name="ticks">The time at which the message was dead-lettered; 0 for now.</param>
     /// <returns>
     /// A task that completes when the node has recorded the entry. The entry is stored with the next write, no later
     /// than any subsequent append.
     /// </returns>
     /// <exception cref="InvalidOperationException">The node has no store.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task AddSetAsideAsync(string name, SetAsideMessage failed, string? topic = null) =>
-        AddDeadLetterAsync(name, failed, topic, isLogged: false);
-
-    /// <summary>Like <see cref="AddSetAsideAsync"/>, but can omit the warning and set the time.</summary>
-    internal Task AddDeadLetterAsync(string name, SetAsideMessage failed, string? topic, bool isLogged, long ticks = 0)
+    internal Task AddDeadLetterAsync(
+        string name, SetAsideMessage failed, string? topic, bool isLogged = false, long ticks = 0)
     {
         CheckName(name);
         ArgumentNullException.ThrowIfNull(failed);
@@ -47,12 +43,11 @@ public sealed partial class Flood
     /// damaged, which is logged.
     /// </summary>
     /// <param name="name">The subscription's name.</param>
-    /// <param name="position">A position from <see cref="SetAsidePositionsAsync"/>.</param>
+    /// <param name="position">A position from <see cref="DeadLetterPositionsAsync"/>.</param>
     /// <param name="topic">The subscription's topic; null if it covers all messages.</param>
     /// <exception cref="InvalidOperationException">The node has no store.</exception>
     /// <exception cref="FloodStoreException">The store cannot be read.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public async Task<SetAsideMessage?> FindSetAsideAsync(string name, long position, string? topic = null)
+    internal async Task<SetAsideMessage?> FindDeadLetterAsync(string name, long position, string? topic = null)
     {
         var store = RequiredStore;
         var query = new DeadLetterQuery(CheckName(name), topic) { Position = position };
@@ -67,10 +62,9 @@ public sealed partial class Flood
 
     /// <summary>Removes a handled or discarded message from a subscription's dead-letter queue.</summary>
     /// <param name="name">The subscription's name.</param>
-    /// <param name="position">A position from <see cref="SetAsidePositionsAsync"/>.</param>
+    /// <param name="position">A position from <see cref="DeadLetterPositionsAsync"/>.</param>
     /// <param name="topic">The subscription's topic; null if it covers all messages.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task RemoveSetAsideAsync(string name, long position, string? topic = null)
+    internal Task RemoveDeadLetterAsync(string name, long position, string? topic = null)
     {
         CheckName(name);
         return Invoke(node =>
@@ -85,13 +79,12 @@ public sealed partial class Flood
     /// true if a retry of that message was requested.
     /// <para>
     /// A consumer that manages its own dead letters polls this method for retry requests. Adding the message again with
-    /// <see cref="AddSetAsideAsync"/> clears the request.
+    /// <see cref="AddDeadLetterAsync"/> clears the request.
     /// </para>
     /// </summary>
     /// <param name="name">The subscription's name.</param>
     /// <param name="topic">The subscription's topic; null if it covers all messages.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<IReadOnlyDictionary<long, bool>> SetAsidePositionsAsync(string name, string? topic = null)
+    internal Task<IReadOnlyDictionary<long, bool>> DeadLetterPositionsAsync(string name, string? topic = null)
     {
         CheckName(name);
         return Invoke<IReadOnlyDictionary<long, bool>>(

@@ -22,7 +22,10 @@ public sealed partial class Flood
     /// <exception cref="InvalidOperationException">The node has no store.</exception>
     /// <exception cref="FloodStoreException">The store cannot be read.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public async Task<IReadOnlyList<SetAsideMessage>> SetAsideAsync(string name, string? topic = null)
+    public Task<IReadOnlyList<SetAsideMessage>> SetAsideAsync(string name, string? topic = null) =>
+        ReadDeadLettersAsync(name, topic);
+
+    internal async Task<IReadOnlyList<SetAsideMessage>> ReadDeadLettersAsync(string name, string? topic)
     {
         var store = RequiredStore;
         // The changes that are not in the store yet are applied last, because they are newer than the stored entries.

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using Akka.Event;
 
 namespace FloodActors;
@@ -97,8 +96,7 @@ public sealed partial class Flood
     /// keep running until then, because earlier shutdown phases may need them. FloodActors.Hosting calls this method.
     /// </summary>
     /// <param name="deadline">When this token fires, the rest of the backlog is abandoned with a warning.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void DrainBeforeLeave(CancellationToken deadline) => _drainDeadline = deadline;
+    internal void DrainBeforeLeave(CancellationToken deadline) => _drainDeadline = deadline;
 
     /// <summary>Performs a requested drain of the subscriptions.</summary>
     internal Task DrainIfRequestedAsync(TimeSpan phaseTimeout) => _drainDeadline is null

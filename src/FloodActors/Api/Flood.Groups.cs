@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Event;
 using FloodActors.Groups.Ledger;
 using FloodActors.Storage;
@@ -14,8 +13,7 @@ public sealed partial class Flood
     /// deleted from the log.
     /// </summary>
     /// <param name="message">The message.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static byte[] ExportMessage(FloodMessage message)
+    internal static byte[] ExportMessage(FloodMessage message)
     {
         ArgumentNullException.ThrowIfNull(message);
         using var bytes = new MemoryStream();
@@ -38,8 +36,7 @@ public sealed partial class Flood
     /// <param name="exported">The serialized message.</param>
     /// <param name="position">The <see cref="FloodMessage.Position"/> of the restored message.</param>
     /// <exception cref="InvalidDataException">The bytes are not an exported message.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public FloodMessage ImportMessage(byte[] exported, long position)
+    internal FloodMessage ImportMessage(byte[] exported, long position)
     {
         using var reader = new BinaryReader(new MemoryStream(exported));
         try
@@ -74,8 +71,7 @@ public sealed partial class Flood
     /// <param name="group">The name of the group.</param>
     /// <param name="lag">Returns the group's lag, which becomes <see cref="NamedSubscriber.Behind"/>.</param>
     /// <returns>The registration. Dispose it when the member stops.</returns>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IAsyncDisposable RegisterGroupMember(string topic, string group, Func<long> lag)
+    internal IAsyncDisposable RegisterGroupMember(string topic, string group, Func<long> lag)
     {
         Tell((_, _) => _shared.Diagnostics!.TopicCase.CheckTopic(topic));
         return _shared.GroupLags.Register(

@@ -61,8 +61,7 @@ public sealed partial class Flood
     /// when the actor stops.
     /// </param>
     /// <exception cref="ArgumentException">The id is empty, or the actor is in another system.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void OpenStreamPeer(StreamPeer peer, IActorRef endpoint)
+    internal void OpenStreamPeer(StreamPeer peer, IActorRef endpoint)
     {
         ArgumentNullException.ThrowIfNull(peer);
         ArgumentException.ThrowIfNullOrWhiteSpace(peer.Id, "peer.Id");
@@ -75,8 +74,7 @@ public sealed partial class Flood
     /// Reports that a custom transport has refused a peer before connecting it to this flood. The refusal is logged and
     /// published to subscribers.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void ReportRefused(PeerRefused refused)
+    internal void ReportRefused(PeerRefused refused)
     {
         ArgumentNullException.ThrowIfNull(refused);
         Tell((node, now) => node.ReportRefused(refused, now));
@@ -158,6 +156,5 @@ public sealed partial class Flood
     /// FloodActors.Discovery. While peers are expected, <see cref="WhenCaughtUpAsync"/> does not complete on a node
     /// without links.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void ExpectPeers(bool areExpected) => Tell((node, now) => node.ExpectPeers(areExpected, now));
+    internal void ExpectPeers(bool areExpected) => Tell((node, now) => node.ExpectPeers(areExpected, now));
 }

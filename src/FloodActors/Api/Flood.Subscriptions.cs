@@ -98,8 +98,7 @@ public sealed partial class Flood
     /// this at shutdown, before the node leaves.
     /// </summary>
     /// <inheritdoc cref="FloodSubscription.DrainAsync" path="/param"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task DrainSubscriptionsAsync(CancellationToken deadline) =>
+    internal Task DrainSubscriptionsAsync(CancellationToken deadline) =>
         Task.WhenAll(HandlerSubscriptions.Keys.Select(subscription => subscription.DrainAsync(deadline)));
 
     internal ConcurrentDictionary<FloodSubscription, object?> HandlerSubscriptions => _shared.HandlerSubscriptions;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Event;
 
 namespace FloodActors;
@@ -24,8 +23,7 @@ public sealed partial class Flood
     /// <see cref="OperationCanceledException"/>, so that they cannot hold up the shutdown. The node keeps running.
     /// FloodActors.Hosting calls this method.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void NotifyStopping() => _stopping.Cancel();
+    internal void NotifyStopping() => _stopping.Cancel();
 
     /// <summary>
     /// Awaits a task that needs the initial sync. Logs a warning if the wait is long, and ends the wait after

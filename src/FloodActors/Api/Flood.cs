@@ -67,8 +67,7 @@ public sealed partial class Flood : IExtension
     /// call is reported once it has run for longer than both one second and <c>flood.validator-time</c>.
     /// <para>This property does not use the flood's actor, so it returns immediately on any thread.</para>
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public RunningValidation? RunningValidation => _shared.Validator?.Running;
+    internal RunningValidation? RunningValidation => _shared.Validator?.Running;
 
     /// <summary>Completes when the actor has terminated and its name can be reused.</summary>
     internal Task Released { get; }

@@ -68,7 +68,7 @@ public static partial class FloodTogether
         {
             // Most nodes never see an advertisement, and building its JSON contract would slow their start.
             subscription = await flood.Topic(NodeAdvertisement.Topic, new MetadataOnlyCodec("json"))
-                .Listen(_ => asked.TrySetResult(), replay: true).ConfigureAwait(false);
+                .ObserveAsync(_ => asked.TrySetResult(), replay: true).ConfigureAwait(false);
         }
         catch (ObjectDisposedException)
         {

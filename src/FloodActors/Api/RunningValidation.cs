@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 
 namespace FloodActors;
@@ -9,8 +8,7 @@ namespace FloodActors;
 /// <param name="Key">The key of the message; null for none.</param>
 /// <param name="Origin">The node that appended the message, as claimed by the message.</param>
 /// <param name="Peer">The id of the peer that sent the message; null for a local append.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RunningValidation(TimeSpan Duration, string? Topic, string? Key, string Origin, string? Peer)
+internal sealed record RunningValidation(TimeSpan Duration, string? Topic, string? Key, string Origin, string? Peer)
 {
     /// <summary>Describes the running validator call in one sentence, for logs and health checks.</summary>
     public override string ToString() => string.Create(

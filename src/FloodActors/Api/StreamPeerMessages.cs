@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 
 namespace FloodActors;
@@ -7,8 +6,7 @@ namespace FloodActors;
 /// Tells a custom transport's actor (the endpoint) that the node has accepted its peer. The endpoint must send all
 /// further messages to the sender of this message.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StreamPeerOpened : INoSerializationVerificationNeeded
+internal sealed record StreamPeerOpened : INoSerializationVerificationNeeded
 {
     internal static StreamPeerOpened Instance { get; } = new();
 }
@@ -21,26 +19,22 @@ public sealed record StreamPeerOpened : INoSerializationVerificationNeeded
 /// <param name="Bytes">
 /// The approximate number of bytes requested. The reply has at least one message, regardless of its size.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StreamPeerRequest(int Bytes) : INoSerializationVerificationNeeded;
+internal sealed record StreamPeerRequest(int Bytes) : INoSerializationVerificationNeeded;
 
 /// <summary>Gives a custom transport's actor one or more messages that it must send to its peer, in order.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StreamPeerSend(IReadOnlyList<FloodMessage> Messages) : INoSerializationVerificationNeeded;
+internal sealed record StreamPeerSend(IReadOnlyList<FloodMessage> Messages) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Sent by a custom transport's actor to pass the values that its peer has sent to the node, in order. Wait for
 /// <see cref="StreamPeerTaken"/> before sending the next offer, so that the receiving mailbox stays bounded.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StreamPeerOffer(IReadOnlyList<FloodPayload> Payloads) : INoSerializationVerificationNeeded;
+internal sealed record StreamPeerOffer(IReadOnlyList<FloodPayload> Payloads) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Tells a custom transport's actor that the values of its oldest unacknowledged <see cref="StreamPeerOffer"/> are in
 /// the log. Rejected values have been reported as <see cref="MessageRefused"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StreamPeerTaken : INoSerializationVerificationNeeded
+internal sealed record StreamPeerTaken : INoSerializationVerificationNeeded
 {
     internal static StreamPeerTaken Instance { get; } = new();
 }
@@ -49,15 +43,12 @@ public sealed record StreamPeerTaken : INoSerializationVerificationNeeded
 /// Sent by a custom transport's actor when it could not send a message to its peer. The node counts and reports the
 /// failure.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StreamPeerNotSent(FloodMessage Message, string Reason) : INoSerializationVerificationNeeded;
+internal sealed record StreamPeerNotSent(FloodMessage Message, string Reason) : INoSerializationVerificationNeeded;
 
 /// <summary>Sent by a custom transport's actor to tell the node that its peer has disconnected.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StreamPeerEnd(LinkEnd Cause, string Reason) : INoSerializationVerificationNeeded;
+internal sealed record StreamPeerEnd(LinkEnd Cause, string Reason) : INoSerializationVerificationNeeded;
 
 /// <summary>
 /// Tells a custom transport's actor that the node has refused or disconnected its peer. No further messages follow.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StreamPeerEnded(LinkEnd Cause, string Reason) : INoSerializationVerificationNeeded;
+internal sealed record StreamPeerEnded(LinkEnd Cause, string Reason) : INoSerializationVerificationNeeded;

@@ -1,5 +1,3 @@
-using System.ComponentModel;
-
 namespace FloodActors;
 
 /// <summary>Options for <c>SubscribeAsync</c>.</summary>
@@ -85,8 +83,7 @@ public sealed record SubscriptionOptions
     /// Whether <see cref="Flood.DrainSubscriptionsAsync"/> leaves the subscription running. Backplanes set this,
     /// because they must receive messages until the node leaves. Such a subscription does not resume after a restart.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public bool RunsUntilNodeLeaves { get; init; }
+    internal bool RunsUntilNodeLeaves { get; init; }
 
     /// <summary>The handler class that a host has registered, or null.</summary>
     internal Type? HandlerClass { get; init; }

@@ -67,10 +67,6 @@ public sealed partial class FloodTopic<T>
     public Task<IAsyncDisposable> Subscribe(IActorRef subscriber, bool replay = false) =>
         Flood.AddListener(SinkOf(subscriber, _reader), Flood.Describe(subscriber, replay, Name));
 
-    /// <summary>Subscribes library code, which keeps no position across restarts, to an application's topic.</summary>
-    internal Task<IAsyncDisposable> ObserveAsync(Action<TopicMessage<T>> onMessage) =>
-        Flood.AddListener(SinkOf(onMessage, onEvent: null, _strictReader), new(Name) { IsObserver = true });
-
     private SubscriptionDescription Describe(Action<FloodEvent>? onEvent, bool replay) =>
         new(Name, replay) { Identity = SubscriberIdentity.Listener, LogsLoss = onEvent is null };
 

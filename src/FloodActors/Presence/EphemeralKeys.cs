@@ -64,7 +64,7 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
         var name = (topic.Name, key);
         while (_owned.GetOrAdd(name, owned) is var previous && previous != owned) Disown(name, previous);
         // Check for a newer write, because OnUpdate ignored any update that arrived before the value was registered.
-        var latest = await metadata.LatestAsync(key).ConfigureAwait(false);
+        var latest = await metadata.FindLatestAsync(key).ConfigureAwait(false);
         if (latest?.Id != appended.Id && !owned.IsRenewed) Disown(name, owned);
         return result;
     }

@@ -193,7 +193,7 @@ internal sealed class PresenceService
     {
         try
         {
-            var record = await _topic.LatestAsync(NodeAdvertisement.KeyOf(address)).ConfigureAwait(false);
+            var record = await _topic.FindLatestAsync(NodeAdvertisement.KeyOf(address)).ConfigureAwait(false);
             if (record?.Value.Address != address) return null;
             lock (_gate)
             {
@@ -243,7 +243,7 @@ internal sealed class PresenceService
     {
         var presence = new PresenceService(flood);
         await presence.PublishFirstAsync().ConfigureAwait(false);
-        await presence._topic.Listen(presence.OnRecord, presence.OnEvent, replay: true).ConfigureAwait(false);
+        await presence._topic.ObserveAsync(presence.OnRecord, presence.OnEvent, replay: true).ConfigureAwait(false);
         flood.ObserveLinks(() => BackgroundWork.Start(flood, "read the links of this node", presence.QueryLinksAsync));
         await presence.QueryLinksAsync().ConfigureAwait(false);
         lock (presence._gate)
@@ -264,7 +264,7 @@ internal sealed class PresenceService
     private async Task PublishFirstAsync()
     {
         // Ignore invalid records here, because the subscription reports them when it replays the topic.
-        foreach (var record in await _topic.LatestAsync((MessageUndecodable _) => { }).ConfigureAwait(false))
+        foreach (var record in await _topic.ListLatestAsync().ConfigureAwait(false))
             if (HasMatchingKey(record)) OnRecord(record);
         await QueryLinksAsync().ConfigureAwait(false);
         Task<AppendResult> append;

@@ -58,7 +58,7 @@ internal sealed class FallbackMessageSender
             Props.Create(() => new DirectMessageReceiver(_flood, Receive, _acknowledgements)).WithDeploy(Deploy.Local),
             ReceiverOf(_flood.Actor.Path.Name));
         BackgroundWork.AfterEnd(_flood, () => _system.Stop(_receiver));
-        return _topic.Listen(OnRecord, OnEvent, replay: true);
+        return _topic.ObserveAsync(OnRecord, OnEvent, replay: true);
 
         void OnRecord(TopicMessage<DirectMessage> record)
         {

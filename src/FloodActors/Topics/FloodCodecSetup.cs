@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Actor.Setup;
 
@@ -9,8 +8,7 @@ namespace FloodActors;
 /// an actor system. FloodActors.Hosting adds this setup to provide the codecs that are registered as services.
 /// </summary>
 /// <param name="find">Returns the instance of an <see cref="IFloodCodec{T}"/> type, or null if there is none.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class FloodCodecSetup(Func<ActorSystem, Type, object?> find) : Setup
+internal sealed class FloodCodecSetup(Func<ActorSystem, Type, object?> find) : Setup
 {
     private readonly Func<ActorSystem, Type, object?> _find = find;
 

@@ -73,6 +73,40 @@ public sealed partial class FloodTopic<T>
         return values;
     }
 
+    /// <summary>Returns the latest decodable value of each key on this node, in order of arrival.</summary>
+    internal Task<IReadOnlyList<TopicMessage<T>>> ListLatestAsync() => LatestAsync((MessageUndecodable _) => { });
+
+    /// <summary>Returns the latest value of a key on this node, or null if the key has no value.</summary>
+    internal Task<TopicMessage<T>?> FindLatestAsync(string key) => LatestAsync(key);
+
+    /// <summary>
+    /// Expires a value that has a TTL (<see cref="AppendOptions.Lifetime"/>) early, which removes its key on every
+    /// node. Unlike <see cref="RemoveAsync"/>, this does not affect a newer value of the key.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">The id of the value: <see cref="Appended.Id"/> or <see cref="TopicMessage{T}.Id"/>.</param>
+    /// <returns>True if the value was the key's current value on this node and had a TTL.</returns>
+    internal Task<bool> ExpireAsync(string key, MessageId value)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return Flood.Invoke(node => node.Expire(Name, key, value, node.At));
+    }
+
+    /// <summary>
+    /// Extends the time to live of a keyed value that this node wrote, by writing it again with a new version. Does
+    /// nothing if this node has since seen another value for the key. Ephemeral keys use this method.
+    /// </summary>
+    /// <param name="key">The key.</param>
+    /// <param name="value">
+    /// The <see cref="Appended.Id"/> of a value that this node has written since it started.
+    /// </param>
+    /// <returns>The value's new id, or null if the key has another value or the write was rejected.</returns>
+    internal Task<MessageId?> RenewAsync(string key, MessageId value)
+    {
+        ArgumentNullException.ThrowIfNull(key);
+        return Flood.Invoke(node => node.Renew(Name, key, value, node.At));
+    }
+
     private async Task<FloodMap<T>> OpenMapAsync(ReplicatedMapUpdater<T> sink, CancellationToken cancellation)
     {
         await Flood.WaitForInitialSyncAsync($"the map '{Name}'", cancellation).ConfigureAwait(false);

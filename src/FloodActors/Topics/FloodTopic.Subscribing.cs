@@ -149,6 +149,26 @@ public sealed partial class FloodTopic<T>
         return LatestMapAsync(onUndecodable: null, cancellation);
     }
 
+    /// <summary>
+    /// Subscribes library code, which keeps no position across restarts. The task does not wait for the replay.
+    /// </summary>
+    /// <param name="onMessage">Called for each message and tombstone, in order.</param>
+    /// <param name="onEvent">Called with the loss, conflation and decoding events.</param>
+    /// <param name="replay">Whether to first deliver the recent messages and the latest value of each key.</param>
+    internal Task<IAsyncDisposable> ObserveAsync(
+        Action<TopicMessage<T>> onMessage, Action<FloodEvent>? onEvent = null, bool replay = false)
+    {
+        var invoker = new HandlerInvoker(Flood, Handle, onMessage);
+        var sink = new HandlerSink(invoker, onEvent, isSynchronous: true) { TypeFilter = _reader };
+        return Flood.AddListener(sink, new(Name, replay) { IsObserver = true });
+
+        Task Handle(FloodMessage message, int attempt, CancellationToken cancellation)
+        {
+            onMessage(_reader.Read(message));
+            return Task.CompletedTask;
+        }
+    }
+
     private SubscriptionFilter FilterOf(SubscriptionOptions options, IActorRef? actor)
     {
         if (options.DurableName is { } name) Flood.CheckName(name);

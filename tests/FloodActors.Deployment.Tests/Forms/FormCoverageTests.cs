@@ -24,8 +24,6 @@ public sealed class FormCoverageTests
         "Flood.ReadAsync", "FloodTopic`1.ReadAsync", "FloodLogFile.ReadAsync",
         // The actor is a node or the owner of a mailbox.
         "Flood.ConnectAsync", "Flood.OfAsync", "FloodMailbox.Create", "Queue.CleanUp", "Queue.Enqueue",
-        // Every drawn stream calls this.
-        "Flood.OpenStreamPeer",
         // These only frame values or read settings.
         "JsonDoubleLine.Create", "JsonDoubleLine.For", "JsonMapping.BytesAsBase64", "FloodStreamsSettings.Read",
         "FloodStreamsSettings.DefaultConfig", "FloodPubSub.DefaultConfig",

@@ -111,7 +111,7 @@ public sealed class ShareAsyncAttemptsTests : InFolder
     }
 
     private static Task<IReadOnlyList<SetAsideMessage>> ListAsync(DurableNode node) =>
-        node.Flood.SetAsideAsync("billing", "orders");
+        node.Flood.ReadDeadLettersAsync("billing", "orders");
 
     private Task<IAsyncDisposable> ShareAsync(DurableNode node) => node.Orders.ShareAsync(
         "billing",

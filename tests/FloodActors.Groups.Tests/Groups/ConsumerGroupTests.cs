@@ -48,7 +48,7 @@ public sealed class ConsumerGroupTests : InFolder
         await Eventually.Holds(
             () => _handled.Contains(300) && successor.Status.DeadLetters == 1, "the new member has caught up");
         Assert.Equal(dead[1].Message.AsText(),
-            Assert.Single(await fresh.Flood.SetAsideAsync("billing", "orders")).Message.AsText());
+            Assert.Single(await fresh.Flood.ReadDeadLettersAsync("billing", "orders")).Message.AsText());
         Assert.Equal(1, await deadLetters.RetryAsync());
         await Eventually.HoldsAsync(async () => (await deadLetters.ListAsync()).Count == 0, "the retry has succeeded");
         Assert.Equal(Enumerable.Range(-1, 302), _handled.Order());
@@ -129,7 +129,7 @@ public sealed class ConsumerGroupTests : InFolder
         var newLog = LogOf(two);
         await using var second = await two.Orders.ConsumeAsync("billing", RejectNegativeAsync);
         await Eventually.HoldsAsync(
-            async () => (await two.Flood.SetAsidePositionsAsync("billing", "orders")).Count == 1, "it is copied");
+            async () => (await two.Flood.DeadLetterPositionsAsync("billing", "orders")).Count == 1, "it is copied");
         two.System.EventStream.Publish(new Warning("test", GetType(), "end"));
         await Eventually.Holds(() => newLog.Contains("end"), "the earlier lines have arrived");
         Assert.DoesNotContain(newLog, IsAboutDeadLetter);

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 
@@ -173,11 +172,10 @@ public sealed class FloodMessage
     /// For a keyed value, the value of this node's key update counter when it was stored. A later update always has a
     /// higher number.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public long KeyChange
+    internal long KeyChange
     {
         get => Math.Max(0, _source.KeyChange);
-        internal set => _source.KeyChange = value;
+        set => _source.KeyChange = value;
     }
 
     /// <summary>The message's position among the appends of its origin, starting at 1; 0 if unknown.</summary>

@@ -56,7 +56,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         var wasJob = job is not null && await job.DeleteAsync().ConfigureAwait(false);
         if (state is { Checkpoints.Count: 0, DeadLetterIds.Count: 0, Pause: null }) return wasJob;
         var copies = await flood.IsGroupAsync(group, topic).ConfigureAwait(false)
-            ? await flood.SetAsideAsync(group, topic).ConfigureAwait(false) : [];
+            ? await flood.ReadDeadLettersAsync(group, topic).ConfigureAwait(false) : [];
         await FinishAsync(
             state, [.. state.DeadLetterIds.Union(copies.Select(copy => copy.Message.Id)).Union(lastRun)],
             state.Checkpoints,
@@ -108,19 +108,19 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         if (GroupRegistry.Find(flood, _id) is not null || !await flood.IsGroupAsync(group, topic).ConfigureAwait(false))
             return;
         var state = await LoadAsync().ConfigureAwait(false);
-        var isRequested = await flood.SetAsidePositionsAsync(group, topic).ConfigureAwait(false);
+        var isRequested = await flood.DeadLetterPositionsAsync(group, topic).ConfigureAwait(false);
         // Without a member, a retry request stays in the store, because retention could delete it from the log.
         var forwards = isRequested.Values.Contains(true) && (await FindMembersAsync().ConfigureAwait(false)).Count > 0;
         var retries = new List<SetAsideMessage>();
-        foreach (var copy in await flood.SetAsideAsync(group, topic).ConfigureAwait(false))
+        foreach (var copy in await flood.ReadDeadLettersAsync(group, topic).ConfigureAwait(false))
         {
             if (state.Finished.Contains(copy.Message.Id))
-                await flood.RemoveSetAsideAsync(group, copy.Message.Position, topic).ConfigureAwait(false);
+                await flood.RemoveDeadLetterAsync(group, copy.Message.Position, topic).ConfigureAwait(false);
             else if (forwards && isRequested.GetValueOrDefault(copy.Message.Position)) retries.Add(copy);
         }
         await RetryAsync(retries.Select(copy => copy.Message.Id)).ConfigureAwait(false);
         // Writing a row again clears its request.
-        foreach (var copy in retries) await flood.AddSetAsideAsync(group, copy, topic).ConfigureAwait(false);
+        foreach (var copy in retries) await flood.AddDeadLetterAsync(group, copy, topic).ConfigureAwait(false);
     }
 
     /// <summary>Replicates the discards that were made in this node's store, and then deletes their rows.</summary>

@@ -88,7 +88,7 @@ internal sealed class MemberLogReader(
     public async Task SubscribeToNoticesAsync(string topic)
     {
         var notices = flood.Topic(NoticeTopic, new MetadataOnlyCodec("json"));
-        _notices = await notices.Listen(_ => { }, OnEvent).ConfigureAwait(false);
+        _notices = await notices.ObserveAsync(_ => { }, OnEvent).ConfigureAwait(false);
         foreach (var value in await flood.Invoke(node => node.State.Keys.Latest(topic)).ConfigureAwait(false))
             OnKeyedValue(value);
     }

@@ -228,7 +228,8 @@ internal sealed class GroupRunner
         // The resume position 0 keeps the next member from resuming at this record.
         var envelope = new GroupMessageDto(group.Id, member, flood.Settings.NodeName, 0, ViewPosition: -1);
         // The node logs a rejection, and the member's first checkpoint repeats the types.
-        _ = GroupMessageDto.TopicOf(flood).Append(GroupMessageCodec.Encode(envelope, new TypesAnnounced(types)));
+        _ = GroupMessageDto.TopicOf(flood)
+            .AppendAsync(GroupMessageCodec.Encode(envelope, new TypesAnnounced(types)));
     }
 
     private static Func<Task> LeaveGroupsOf(Flood flood) => () => Task.WhenAll(

@@ -28,11 +28,11 @@ public sealed class DamagedGroupDeadLetterTests : InFolder
         await Eventually.HoldsAsync(
             async () => (await values.LatestAsync()).Any(value => value.Key![0] == 'd'),
             "the dead letter is replicated");
-        var position = Assert.Single(await node.Flood.SetAsidePositionsAsync("billing", "orders")).Key;
+        var position = Assert.Single(await node.Flood.DeadLetterPositionsAsync("billing", "orders")).Key;
         // The node may not have written the row yet, so damage the table until the node reads the damage.
         await Eventually.HoldsAsync(
             async () => DamageRows(node) == 1
-                && await node.Flood.FindSetAsideAsync("billing", position, "orders") is null,
+                && await node.Flood.FindDeadLetterAsync("billing", position, "orders") is null,
             "the local copy is unreadable");
 
         Assert.Equal(1, await queueOf(node, consumer).RetryAsync());
@@ -40,7 +40,7 @@ public sealed class DamagedGroupDeadLetterTests : InFolder
         await Eventually.Holds(() => consumer.Status.DeadLetters == 0, "the retry has succeeded");
         Assert.Equal([order, order], _attempts);
         await Eventually.HoldsAsync(
-            async () => (await node.Flood.SetAsidePositionsAsync("billing", "orders")).Count == 0,
+            async () => (await node.Flood.DeadLetterPositionsAsync("billing", "orders")).Count == 0,
             "the damaged row is removed");
     }
 

@@ -91,7 +91,7 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         Assert.True(await _worker.Flood.RetryAsync("billing", "orders"));
 
         await Eventually.HoldsAsync(
-            async () => (await _worker.Flood.SetAsideAsync("billing", "orders")).Count == 0,
+            async () => (await _worker.Flood.ReadDeadLettersAsync("billing", "orders")).Count == 0,
             "the retry has succeeded and the former member's copy is removed");
         Assert.Equal([-1, -1, 1], _attempts.Order());
     }
@@ -122,7 +122,7 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         Assert.True(await _producer.Flood.ForgetSubscriberAsync("$group:billing", "orders"));
 
         await AssertIsDeletedAsync(_producer, _worker);
-        Assert.Empty(await _worker.Flood.SetAsideAsync("billing", "orders"));
+        Assert.Empty(await _worker.Flood.ReadDeadLettersAsync("billing", "orders"));
     }
 
     [Fact]

@@ -90,7 +90,7 @@ internal sealed partial class MessageCopyStore : IPostponedMessageStore
     {
         if (!_postponed.TryRemove(id, out var copy)) return Task.CompletedTask;
         _postponedBytes -= copy.Bytes;
-        return flood.RemoveSetAsideAsync(PostponedName, copy.Position, definition.Topic);
+        return flood.RemoveDeadLetterAsync(PostponedName, copy.Position, definition.Topic);
     });
 
     public void Replicate(WorkItem item, AttemptRecord attempt) => Post(async () =>
@@ -199,6 +199,7 @@ internal sealed partial class MessageCopyStore : IPostponedMessageStore
     }
 
     private async Task<FloodMessage?> FindPostponedAsync(MessageId id) => _postponed.TryGetValue(id, out var copy)
-        ? (await flood.FindSetAsideAsync(PostponedName, copy.Position, definition.Topic).ConfigureAwait(false))?.Message
+        ? (await flood.FindDeadLetterAsync(PostponedName, copy.Position, definition.Topic).ConfigureAwait(false))
+            ?.Message
         : null;
 }

@@ -82,7 +82,7 @@ internal sealed partial class MessageCopyStore(
         {
             log.Warning("Discarded dead letters may be listed until the discard is replicated: {Reason}", e.Message);
         }
-        foreach (var copy in await flood.SetAsideAsync(definition.Name, definition.Topic).ConfigureAwait(false))
+        foreach (var copy in await flood.ReadDeadLettersAsync(definition.Name, definition.Topic).ConfigureAwait(false))
         {
             var message = copy.Message;
             // Skip keyed values, which a group never handles. A durable subscription with the same name may have left
@@ -154,7 +154,7 @@ internal sealed partial class MessageCopyStore(
     private async Task<SetAsideMessage?> FindCopyAsync(MessageId id)
     {
         if (!_copyPositions.TryGetValue(id, out var position)) return null;
-        return await flood.FindSetAsideAsync(definition.Name, position, definition.Topic).ConfigureAwait(false)
+        return await flood.FindDeadLetterAsync(definition.Name, position, definition.Topic).ConfigureAwait(false)
             ?? await FindReplicatedAsync(id, position).ConfigureAwait(false);
     }
 
@@ -186,7 +186,7 @@ internal sealed partial class MessageCopyStore(
     });
 
     public void DeleteCopy(MessageId id) => Post(() => _copyPositions.TryRemove(id, out var position)
-        ? flood.RemoveSetAsideAsync(definition.Name, position, definition.Topic) : Task.CompletedTask);
+        ? flood.RemoveDeadLetterAsync(definition.Name, position, definition.Topic) : Task.CompletedTask);
 
     /// <summary>
     /// Writes a dead letter as a keyed value, unless the value would exceed the size or count limits. The state
@@ -271,7 +271,7 @@ internal sealed partial class MessageCopyStore(
         var key = ConsumerGroupKeyFormat.DeadLetter(_keyHash, id);
         try
         {
-            var value = await flood.Topic(GroupMessageDto.Topic, new MetadataOnlyCodec("json")).LatestAsync(key)
+            var value = await flood.Topic(GroupMessageDto.Topic, new MetadataOnlyCodec("json")).FindLatestAsync(key)
                 .ConfigureAwait(false);
             if (value is null || GroupValueDto.Parse(key, value.Message.Body.Span).DeadLetter is not { } dead)
                 return null;
@@ -295,7 +295,7 @@ internal sealed partial class MessageCopyStore(
 
     private async Task FindRequestsAsync()
     {
-        var table = await flood.SetAsidePositionsAsync(definition.Name, definition.Topic).ConfigureAwait(false);
+        var table = await flood.DeadLetterPositionsAsync(definition.Name, definition.Topic).ConfigureAwait(false);
         List<MessageId> retries = [], discards = [];
         foreach (var (id, position) in _copyPositions)
         {
