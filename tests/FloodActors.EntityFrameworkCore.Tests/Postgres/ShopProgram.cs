@@ -18,8 +18,12 @@ internal static class ShopProgram
     private static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>The test assembly's entry point, which also starts the services of the ledger test.</summary>
-    public static Task Main(string[] args) =>
-        args is [ReplicaProgram.Name, .. var rest] ? ReplicaProgram.RunAsync(rest) : RunAsync(args);
+    public static Task Main(string[] args) => args switch
+    {
+        [ReplicaProgram.Name, .. var rest] => ReplicaProgram.RunAsync(rest),
+        [Recordings.Recorder.Name, .. var rest] => Recordings.Recorder.RunAsync(rest),
+        _ => RunAsync(args),
+    };
 
     private static async Task RunAsync(string[] args)
     {

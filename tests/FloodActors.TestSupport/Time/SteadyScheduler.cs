@@ -12,11 +12,14 @@ namespace FloodActors.Tests;
 /// </summary>
 public sealed class SteadyScheduler(Config config, ILoggingAdapter log) : SchedulerBase(config, log), IDisposable
 {
+    private const string StartPath = "akka.scheduler.start-unix-ms";
+
     private readonly IScheduler _timers = new HashedWheelTimerScheduler(config, log);
     private readonly Lock _gate = new();
     private (TimeSpan Monotonic, DateTimeOffset Wall)? _pausedAt;
     private TimeSpan _monotonicOffset;
-    private TimeSpan _wallOffset;
+    private TimeSpan _wallOffset = config.HasPath(StartPath)
+        ? DateTimeOffset.FromUnixTimeMilliseconds(config.GetLong(StartPath)) - DateTimeOffset.UtcNow : default;
 
     public static string Hocon { get; } =
         $"akka.scheduler.implementation = \"{typeof(SteadyScheduler).AssemblyQualifiedName}\"";
@@ -41,6 +44,9 @@ public sealed class SteadyScheduler(Config config, ILoggingAdapter log) : Schedu
             lock (_gate) return (_pausedAt?.Wall ?? _timers.Now) + _wallOffset;
         }
     }
+
+    /// <summary>Like <see cref="Hocon"/>, with a wall clock that starts at the given time.</summary>
+    public static string HoconAt(DateTimeOffset start) => $"{Hocon}\n{StartPath} = {start.ToUnixTimeMilliseconds()}";
 
     public static SteadyScheduler Of(ActorSystem system) => (SteadyScheduler)system.Scheduler;
 
