@@ -1,7 +1,5 @@
 using Akka.Hosting;
-#if !BEFORE_12
 using FloodActors.Jobs;
-#endif
 using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Recordings;
@@ -41,34 +39,17 @@ internal static class RecordedShop
             services.AddFloodSubscriber<Handler<Chore>, Chore>(
                 topic, new() { DurableName = topic, MaxAttempts = MaxAttempts });
         }
-#if !BEFORE_12
         if (!recording.HasSequenceIds) services.AddFloodJob<Export, Handler<Export>>("export");
-#endif
-#if !BEFORE_11
         foreach (var job in recording.RecurringJobs) services.AddFloodRecurringJob<RunHandler>(job.Name, job.Cron);
-#endif
-#if !BEFORE_10
         if (!recording.HasOutbox) return builder;
 
         services.AddDbContext<ShopDb>(options => options.UseSqlite(DatabaseIn(folder)));
-#if BEFORE_12
-        services.AddFloodOutbox<ShopDb>();
-#else
         services.AddFloodOutbox<ShopDb>(new() { KeepUntilFinished = recording.KeepsRows });
-#endif
-#if !BEFORE_11
         if (!recording.HasInbox) return builder;
 
         // Receipts expire by the system's clock, which a test cannot set.
-#if BEFORE_12
-        services.AddFloodInbox<ShopDb>(new() { Retention = TimeSpan.FromDays(50 * 365), AppliesTo = ["ledger"] });
-        services.AddScoped<IFloodHandlerFilter, AfterCommit>();
-#else
         services.AddFloodInbox(new() { Retention = TimeSpan.FromDays(50 * 365) });
-#endif
         services.AddFloodConsumer<Ledger, Chore>("payments", "ledger");
-#endif
-#endif
         return builder;
     }
 
@@ -94,7 +75,6 @@ internal static class RecordedShop
     {
         public Task HandleAsync(MessageContext<T> context) => handler(CallOf(context));
     }
-#if !BEFORE_11
 
     private sealed class RunHandler(Func<HandlerCall, Task> handler) : IFloodHandler<JobOccurrence>
     {
@@ -102,25 +82,6 @@ internal static class RecordedShop
             $"{context.Value.Job} {context.Value.DueAt:u}", context.Message, context.Attempt, context.Cancellation));
     }
 
-#if BEFORE_12
-    private sealed class Ledger(ShopDb db) : IFloodHandler<Chore>
-    {
-        public async Task HandleAsync(MessageContext<Chore> context) =>
-            await db.AddAsync(new Booking { Name = context.Value.Name });
-    }
-
-    private sealed class AfterCommit(Func<HandlerCall, Task> after) : IFloodHandlerFilter
-    {
-        public Task InvokeAsync<T>(MessageContext<T> context, Func<Task> handler) =>
-            context is MessageContext<Chore> { Topic: "payments" } payment ? RunAsync(payment, handler) : handler();
-
-        private async Task RunAsync(MessageContext<Chore> payment, Func<Task> handler)
-        {
-            await handler();
-            await after(CallOf(payment));
-        }
-    }
-#else
     /// <summary>Books a payment through the inbox. The customer <c>steps</c> gets a step with a name.</summary>
     private sealed class Ledger(ShopDb db, IFloodInbox inbox, Func<HandlerCall, Task> handler) : IFloodHandler<Chore>
     {
@@ -137,10 +98,7 @@ internal static class RecordedShop
             }
         }
     }
-#endif
-#endif
 }
-#if !BEFORE_10
 
 /// <summary>The effect of a payment. It has no unique name, so that a repeated effect is a second row.</summary>
 internal sealed class Booking
@@ -155,13 +113,6 @@ internal sealed class ShopDb(DbContextOptions<ShopDb> options) : DbContext(optio
     protected override void OnModelCreating(ModelBuilder modelBuilder)
     {
         modelBuilder.Entity<Booking>();
-#if BEFORE_11
-        modelBuilder.AddFloodOutbox();
-#elif BEFORE_12
-        modelBuilder.AddFloodOutbox().AddFloodInbox();
-#else
         modelBuilder.AddFloodOutbox().AddFloodOutboxState().AddFloodInbox();
-#endif
     }
 }
-#endif

@@ -1,7 +1,4 @@
-#if !BEFORE_10
-#if !BEFORE_12
 using FloodActors.Jobs;
-#endif
 using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Recordings;
@@ -21,11 +18,8 @@ internal sealed partial class Recorder
         await WhenCalledAsync("done row");
         // The recorder's validator rejects this row, and the test has no validator.
         await CommitAsync("refunds", "row that was too large", WorkState.Unfinished, customer: new('c', 300));
-#if !BEFORE_11
         await CommitPaymentAsync("done payment", WorkState.Finished);
         await CommitPaymentAsync("running payment", WorkState.Unfinished);
-#endif
-#if !BEFORE_12
         await CommitPaymentAsync("running payment in steps", WorkState.Unfinished, customer: "steps");
         if (!recording.KeepsRows) return;
 
@@ -36,15 +30,12 @@ internal sealed partial class Recorder
             await WhenCalledAsync(name);
         }
         await CommitScheduledAsync("kept");
-#endif
-#if !BEFORE_11
 
         async Task CommitPaymentAsync(string name, WorkState state, string? customer = null)
         {
             await CommitAsync("payments", name, state, customer, hasReceipt: true);
             await WhenCalledAsync(name);
         }
-#endif
     }
 
     /// <summary>Commits rows that no relay has seen. The host must not have started.</summary>
@@ -53,17 +44,13 @@ internal sealed partial class Recorder
         await CommitAsync("orders", "waiting row 1", WorkState.Unfinished, customer: "Gus");
         await CommitAsync("orders", "waiting row 2", WorkState.Unfinished, customer: "Gus");
         await CommitScheduledAsync("waiting");
-#if !BEFORE_11
         await CommitAsync("payments", "waiting payment", WorkState.Unfinished);
-#endif
-#if !BEFORE_12
         await SaveAsync<IFloodJobOutbox>(async jobs =>
         {
             var job = new Export("export in a waiting row");
             var id = await jobs.EnqueueAsync(job);
             recording.Work.Add(new("flood-job.export", job.Name, WorkState.Unfinished) { Id = $"{id}" });
         });
-#endif
     }
 
     private Task CommitAsync(
@@ -100,4 +87,3 @@ internal sealed partial class Recorder
         await scope.ServiceProvider.GetRequiredService<ShopDb>().SaveChangesAsync();
     }
 }
-#endif

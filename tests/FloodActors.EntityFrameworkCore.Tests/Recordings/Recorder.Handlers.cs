@@ -1,17 +1,11 @@
-#if !BEFORE_12
 using FloodActors.Jobs;
 
-#endif
 namespace FloodActors.EntityFrameworkCore.Tests.Recordings;
 
 // Records the work that the store holds: that of durable subscriptions, groups, the schedule and jobs.
 internal sealed partial class Recorder
 {
-#if BEFORE_6
-    private static Dictionary<string, string>? Tenant => null;
-#else
     private static Dictionary<string, string> Tenant => new() { ["tenant"] = "acme" };
-#endif
 
     private async Task RecordSubscriptionsAsync()
     {
@@ -39,13 +33,8 @@ internal sealed partial class Recorder
         await PublishAsync("orders", "waiting order 1", WorkState.Unfinished, "Dan");
         await PublishAsync("orders", "waiting order 2", WorkState.Unfinished, "Dan");
         await PublishAsync("orders", "delayed order", WorkState.Unfinished, "Eve");
-#if BEFORE_5 // This build stores no retry delay.
-        await PublishAsync("orders", "postponed order", WorkState.Unfinished, "Fay");
-        await PublishAsync("orders", "order behind the postponed one", WorkState.Unfinished, "Fay");
-#else
         await PublishAsync("orders", "postponed order", WorkState.Postponed, "Fay");
         await PublishAsync("orders", "order behind the postponed one", WorkState.Postponed, "Fay");
-#endif
         // This message finishes although earlier ones have not, so an offset cannot describe the progress.
         await PublishAsync("orders", "done order 2", WorkState.Finished, "Ann");
         foreach (var name in new[] { "delayed order", "postponed order", "done order 2" }) await WhenCalledAsync(name);
@@ -68,7 +57,6 @@ internal sealed partial class Recorder
         async Task AddAsync(Shipment shipment, WorkState state) =>
             recording.Work.Add(new(topic.Name, shipment.Name, state) { Id = $"{await topic.PublishAsync(shipment)}" });
     }
-#if !BEFORE_10
 
     private async Task RecordPausedGroupAsync()
     {
@@ -95,8 +83,6 @@ internal sealed partial class Recorder
                 .ScheduleAsync(new Chore(name, name), dueAt, new() { Id = id, Headers = Tenant });
         }
     }
-#endif
-#if !BEFORE_12
 
     private async Task RecordJobsAsync()
     {
@@ -125,41 +111,27 @@ internal sealed partial class Recorder
         Task WhenAsync(MessageId id, JobState state) =>
             WaitUntilAsync(async () => (await jobs.GetStatusAsync(id)).State == state, $"job {id} is {state}");
     }
-#endif
-#if !BEFORE_11
 
     private async Task RecordRecurringJobsAsync()
     {
         foreach (var job in recording.RecurringJobs)
         {
             if (job.HasRun) await WhenCalledAsync($"{job.Name} {job.DueAt:u}");
-#if !BEFORE_12
             if (job.Override is not null)
                 await host.Services.GetRequiredService<IFloodRecurringJobs>().OverrideAsync(job.Name, job.Override);
-#endif
         }
     }
-#endif
 
     private async Task PublishInterruptedAsync(string topic, string name, string? key = null)
     {
-#if BEFORE_5 // This build deletes the attempts file of its durable subscriptions when it stops.
-        int? failures = key is null && !recording.IsKilled ? null : Script.FailuresBeforeInterruption;
-        await PublishAsync(topic, name, WorkState.Unfinished, key, failures);
-#else
         await PublishAsync(topic, name, WorkState.Unfinished, key, Script.FailuresBeforeInterruption);
-#endif
         await WhenCalledAsync(name, Script.FailuresBeforeInterruption + 1);
     }
 
     private async Task<MessageId> PublishAsync(
         string topic, string name, WorkState state, string? key = null, int? failures = null)
     {
-#if BEFORE_6
-        var id = await Flood.Topic<Chore>(topic).PublishAsync(new Chore(name, key ?? ""));
-#else
         var id = await Flood.Topic<Chore>(topic).PublishAsync(new Chore(name, key ?? ""), new() { Headers = Tenant });
-#endif
         recording.Work.Add(
             new(topic, name, state) { Id = $"{id}", Headers = Tenant, OrderingKey = key, Failures = failures });
         return id;

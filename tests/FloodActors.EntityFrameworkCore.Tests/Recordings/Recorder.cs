@@ -23,31 +23,23 @@ internal sealed partial class Recorder(Recording recording, IHost host, Script s
         var (folder, script) = (args[0], new Script());
         var recording = Plan(args[1..]);
         using var host = Build();
-#if !BEFORE_10
         if (recording.HasOutbox) await CreateDatabaseAsync(host);
-#endif
         await host.StartAsync();
         var recorder = new Recorder(recording, host, script);
         if (!recording.KeepsRows) await recorder.RecordStoreAsync();
-#if !BEFORE_10
         if (recording.HasOutbox) await recorder.RecordDatabaseAsync();
-#endif
-#if !BEFORE_11
         await recorder.RecordRecurringJobsAsync();
-#endif
 
         // Offsets, checkpoints and deletions of rows are written within two seconds, and no call reports that.
         await Task.Delay(TimeSpan.FromSeconds(5));
         recording.Write(Path.Combine(folder, ExpectedFile));
         if (recording.IsKilled) Process.GetCurrentProcess().Kill();
         await host.StopAsync();
-#if !BEFORE_10
         if (recording.HasOutbox)
         {
             using var unstarted = Build();
             await new Recorder(recording, unstarted, script).RecordWaitingRowsAsync();
         }
-#endif
         recording.Write(Path.Combine(folder, ExpectedFile));
 
         IHost Build()
@@ -71,21 +63,15 @@ internal sealed partial class Recorder(Recording recording, IHost host, Script s
         var recording = new Recording
         {
             StartedAt = now, IsKilled = isKilled, HasSequenceIds = hasSequenceIds, KeepsRows = words.Contains("kept"),
-#if !BEFORE_10
             // The outbox needs content ids. Its database survives a kill as it does a stop.
             HasOutbox = !hasSequenceIds && !isKilled,
-#endif
-#if !BEFORE_11
             HasInbox = !hasSequenceIds && !isKilled,
-#endif
         };
-#if !BEFORE_11
         if (hasSequenceIds) return recording;
 
         var soon = now.AddSeconds(15);
         recording.RecurringJobs.Add(new("backup", YearlyAt(soon), soon) { HasRun = true });
         recording.RecurringJobs.Add(new("report", YearlyAt(recording.WhileDown), recording.WhileDown));
-#if !BEFORE_12
         // An override lives only in the store.
         if (!recording.KeepsRows)
         {
@@ -93,8 +79,6 @@ internal sealed partial class Recorder(Recording recording, IHost host, Script s
             recording.RecurringJobs.Add(
                 new("cleanup", YearlyAt(recording.WhileDown), later) { Override = YearlyAt(later) });
         }
-#endif
-#endif
         return recording;
     }
 
@@ -121,25 +105,17 @@ internal sealed partial class Recorder(Recording recording, IHost host, Script s
         await RecordSubscriptionsAsync();
         await RecordGroupAsync();
         await RecordGroupWithoutMemberAsync();
-#if !BEFORE_10
         await RecordPausedGroupAsync();
         if (!recording.HasSequenceIds) await RecordScheduleAsync();
-#endif
-#if !BEFORE_12
         if (!recording.HasSequenceIds) await RecordJobsAsync();
-#endif
     }
 
     private async Task RecordMessagesAsync()
     {
         await AddAsync(Flood.Topic<string>("notes"), "equal");
         await AddAsync(Flood.Topic<string>("notes"), "equal");
-#if !BEFORE_6
         await AddAsync(Flood.Topic<string>("notes"), "with headers", new() { ["tenant"] = "acme", ["user"] = "Zoë" });
-#endif
-#if !BEFORE_7
         await AddAsync(Flood.Topic<string>("notes"), "with a large header", new() { ["token"] = new('h', 600) });
-#endif
         await AddAsync(Flood.Topic<byte[]>("files"), [0, 1, 254, 255]);
         await AddAsync(Flood.Topic<Shipment>("history"), new Parcel("tea", 250));
         await AddAsync(Flood.Topic<Shipment>("history"), new Letter("thanks"));
@@ -161,11 +137,7 @@ internal sealed partial class Recorder(Recording recording, IHost host, Script s
 
         async Task AddAsync<T>(FloodTopic<T> topic, T value, Dictionary<string, string>? headers = null)
         {
-#if BEFORE_6
-            var id = await topic.PublishAsync(value);
-#else
             var id = await topic.PublishAsync(value, new PublishOptions { Headers = headers });
-#endif
             var text = value is byte[] bytes ? Convert.ToHexString(bytes) : $"{value}";
             recording.Messages.Add(new(topic.Name, text, $"{id}", headers));
         }

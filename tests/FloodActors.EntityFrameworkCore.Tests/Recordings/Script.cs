@@ -19,13 +19,8 @@ internal sealed class Script
             "rejected" => new DeadLetterException(ReasonOf(call.Name)),
             "failing" => new IOException(ReasonOf(call.Name)),
             "interrupted" when calls <= FailuresBeforeInterruption => new IOException(ReasonOf(call.Name)),
-#if BEFORE_6
-            "delayed" => new RetryAfterException(TimeSpan.FromSeconds(10)),
-            "postponed" => new RetryAfterException(TimeSpan.FromDays(50 * 365)),
-#else
             "delayed" => new RetryAfterException(TimeSpan.FromSeconds(10)) { CountsAsAttempt = false },
             "postponed" => new RetryAfterException(TimeSpan.FromDays(50 * 365)) { CountsAsAttempt = false },
-#endif
             _ => null,
         };
         if (failure is not null) return Task.FromException(failure);
