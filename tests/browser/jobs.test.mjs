@@ -35,15 +35,15 @@ await withNodes(180, async () => {
     await page.getByRole("searchbox").fill(id);
   }
 
-  // A link to the earlier Retrying page opens the Jobs page, which lists the running job first.
-  await page.goto(url + "#/retrying");
+  // The Jobs page lists the running job first.
+  await page.goto(url + "#/jobs");
   await row(/^export .*failing.* retrying on north, next try in \d+\smin/).waitFor();
   await row(/^export .*hanging.* running for \d+\ss on north 1 Cancel$/).waitFor();
   assert.match(await page.getByRole("row").nth(1).innerText(), /hanging/);
   await assertHasLines(row("failing"));
   await inspect("list");
   const failing = await idOf("failing");
-  await page.goto(`${url}#/retrying?open=${failing}&in=flood-job.export&of=export`);
+  await page.goto(`${url}#/jobs?open=${failing}&in=flood-job.export&of=export`);
   await details.getByText(/"Customer": "failing"/).waitFor();
 
   // Retry now adds an attempt to the history.

@@ -7,8 +7,7 @@ const searchText = () => route.parameters.find?.trim();
 /** Returns whether a new visit has started. Opening or closing the details keeps the user's place in the list. */
 function followUrl() {
   const [, page, query] = /^#?\/?([^?]*)(.*)$/.exec(location.hash), previous = listUrl();
-  // Links to the Jobs page may have its earlier name.
-  route.page = page === "retrying" ? "jobs" : Object.hasOwn(pages, page) ? page : "overview";
+  route.page = Object.hasOwn(pages, page) ? page : "overview";
   route.parameters = Object.fromEntries(new URLSearchParams(query));
   const isNewVisit = listUrl() !== previous;
   if (isNewVisit) {

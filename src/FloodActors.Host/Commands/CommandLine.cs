@@ -60,7 +60,6 @@ internal static class CommandLine
             ManPageVerb.Create(),
             Help(),
             DemoVerb.CreateNode(),
-            DeadLetterVerbs.CreateFailed(),
         };
         root.HelpName = LaunchCommandDetector.Command;
         foreach (var option in root.Options)

@@ -22,11 +22,10 @@ internal static class ManPageVerb
     /// <summary>Renders the manual page as roff.</summary>
     public static string PageOf(RootCommand root)
     {
-        var verbs = root.Subcommands.OfType<CliSubcommand>().Where(verb => !verb.Hidden).ToList();
         var page = new StringBuilder(".TH FLOOD 1\n.SH NAME\n");
         Line(page, $"flood - {Lowered(root.Description!)}");
         page.Append(".SH SYNOPSIS\n.B flood\n[\\fIVERB\\fR] [\\fIoptions\\fR]\n.SH VERBS\n");
-        foreach (var verb in verbs) Add(page, verb);
+        foreach (var verb in root.Subcommands.OfType<CliSubcommand>()) Add(page, verb);
         page.Append(".SH FILES\n");
         Entry(page, "$XDG_CONFIG_HOME/flood/flood.conf, /etc/flood/flood.conf",
             "The configuration used when --config is not given. The first file that exists is read.");
@@ -36,13 +35,12 @@ internal static class ManPageVerb
 
     private static void Add(StringBuilder page, CliSubcommand verb)
     {
-        var arguments = verb.Arguments.Where(argument => !argument.Hidden).ToList();
-        page.Append(".SS ").Append(Escaped($"flood {verb.Name}")).AppendJoin("", arguments.Select(
+        page.Append(".SS ").Append(Escaped($"flood {verb.Name}")).AppendJoin("", verb.Arguments.Select(
             argument => argument.Arity.MinimumNumberOfValues == 0
                 ? $" [\\fI{Escaped(argument.Name)}\\fR]" : $" \\fI{Escaped(argument.Name)}\\fR")).Append('\n');
         Line(page, verb.Description!);
-        foreach (var argument in arguments) Entry(page, argument.Name, argument.Description ?? "");
-        foreach (var option in verb.Options.Where(option => !option.Hidden && option is not HelpOption))
+        foreach (var argument in verb.Arguments) Entry(page, argument.Name, argument.Description ?? "");
+        foreach (var option in verb.Options.Where(option => option is not HelpOption))
             Entry(page, $"{option.Name} {option.HelpName}".TrimEnd(), option.Description ?? "");
         if (verb.Examples.Count == 0) return;
         page.Append(".PP\n.nf\n");

@@ -20,7 +20,6 @@ internal static class SimulateVerb
             "flood simulate --schedules 500 --seed 7");
         foreach (var entry in SimulationCommand.Usage.ReplaceLineEndings("\n").Split("\n  --").Skip(1))
             AddOption(command, $"--{entry}");
-        command.AddText("--weather", "rough|passing|good|mixed", "The earlier name of --fault-profile.").Hidden = true;
         command.SetAction(
             parsed => SimulationCommand.Run(
                 [.. parsed.Tokens.Skip(1).Select(token => token.Value)], Console.Out, Console.Error));

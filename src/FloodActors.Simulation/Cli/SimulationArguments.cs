@@ -45,8 +45,7 @@ internal sealed class SimulationArguments
         {
             var name = arguments[i];
             if (parsed.TryParseSwitch(name)) continue;
-            // --weather is the earlier name of --fault-profile.
-            if (name != "--weather" && !SimulationCommand.Usage.Contains($"\n  {name} ", StringComparison.Ordinal))
+            if (!SimulationCommand.Usage.Contains($"\n  {name} ", StringComparison.Ordinal))
                 throw UnknownOption(name);
             if (i + 1 == arguments.Count) throw new FormatException($"{name} needs a value");
             parsed.ParseOption(name, arguments[++i]);
@@ -170,7 +169,7 @@ internal sealed class SimulationArguments
                 break;
             case "--seed": Seed = (ulong)ParseNumber(name, value, 0, 9e15); break;
             case "--parallel": Parallel = (int)ParseNumber(name, value, 1, 1024); break;
-            case "--fault-profile" or "--weather":
+            case "--fault-profile":
                 Weather = value switch
                 {
                     "mixed" => null,

@@ -65,7 +65,7 @@ public sealed class CliHelpAndCompletionTests
     {
         var verb = CommandLine.Create().Subcommands.Single(v => v.Name == "simulate");
         var known = Regex.Matches(SimulationCommand.Usage, "--[a-z-]+").Select(match => match.Value).Distinct().Order();
-        Assert.Equal(known, verb.Options.Where(option => !option.Hidden).Select(option => option.Name).Order());
+        Assert.Equal(known, verb.Options.Select(option => option.Name).Order());
     }
 
     [Theory]

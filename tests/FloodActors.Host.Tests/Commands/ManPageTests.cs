@@ -14,12 +14,12 @@ public sealed class ManPageTests
         var lines = ManPageVerb.PageOf(root).Split('\n');
         Assert.All(lines.Where(line => line.StartsWith('.')), line => Assert.Contains(line.Split(' ')[0], s_macros));
         Assert.DoesNotContain(lines, line => line.StartsWith('\''));
-        foreach (var verb in root.Subcommands.OfType<CliSubcommand>().Where(verb => !verb.Hidden))
+        foreach (var verb in root.Subcommands.OfType<CliSubcommand>())
         {
             var heading = $".SS flood {verb.Name.Replace("-", "\\-")} ";
             var from = Array.FindIndex(lines, line => $"{line} ".StartsWith(heading));
             Assert.True(from > 0, verb.Name);
-            foreach (var option in verb.Options.Where(option => !option.Hidden && option.Name != "--help"))
+            foreach (var option in verb.Options.Where(option => option.Name != "--help"))
             {
                 var name = $"\\fB{option.Name.Replace("-", "\\-")}";
                 Assert.Contains(lines[from..], line => line.StartsWith(name));

@@ -41,8 +41,7 @@ internal static partial class UserFacingSurfaceLister
     public static IEnumerable<string> CommandLineOf(Command root)
     {
         foreach (var option in root.Options.SelectMany(Usage)) yield return $"option flood {option}";
-        // A hidden verb with a description is an earlier name, which scripts still use.
-        foreach (var verb in root.Subcommands.Where(verb => !verb.Hidden || verb.Description is not null))
+        foreach (var verb in root.Subcommands.Where(verb => !verb.Hidden))
         {
             yield return $"verb {string.Join(' ', verb.Arguments.Select(a => a.Name).Prepend(verb.Name))}";
             foreach (var option in verb.Options.SelectMany(Usage)) yield return $"option {verb.Name} {option}";

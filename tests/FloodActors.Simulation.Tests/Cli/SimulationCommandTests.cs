@@ -90,7 +90,7 @@ public sealed class SimulationCommandTests
     [InlineData("--blackhole 1:2:100", "node 100 does not exist")]
     [InlineData("--nodes 9 --topology ring --slow-link 1:2:0:4:10", "no link between 0 and 4")]
     [InlineData("--direct --redundancy 0", "--direct runs the plain flood")]
-    [InlineData("--schedules 1 --weather fair", "--weather must be mixed, rough, passing or good")]
+    [InlineData("--schedules 1 --fault-profile fair", "--fault-profile must be mixed, rough, passing or good")]
     [InlineData("--redundancy 17", "--redundancy takes a number from 0 to 16")]
     public void Invalid_arguments_print_one_error_line_and_exit_with_code_2(string line, string expected)
     {
@@ -106,6 +106,5 @@ public sealed class SimulationCommandTests
         var (exit, text, _) = Run("--schedules 3 --seed 5");
         Assert.Equal((0, "3 schedules from seed 5: 0 broke a guarantee"), (exit, text.Trim()));
         Assert.Equal(0, Run("--schedules 2 --fault-profile good").Exit);
-        Assert.Equal(0, Run("--schedules 2 --weather good").Exit);
     }
 }

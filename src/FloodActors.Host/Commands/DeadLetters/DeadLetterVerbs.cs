@@ -6,14 +6,35 @@ namespace FloodActors.Host.Commands;
 /// <summary>Declares <c>flood dead-letters</c>, <c>flood retry</c> and <c>flood delete-group</c>.</summary>
 internal static class DeadLetterVerbs
 {
-    public static Command CreateList() => WithListing(new CliSubcommand(
-        "dead-letters", "Lists the dead letters of a durable subscription or consumer group.",
-        "flood dead-letters billing --topic orders --store data/flood.db",
-        "flood dead-letters billing --topic orders --node alice --json"));
-
-    /// <summary>Creates <c>flood failed</c>, the earlier name of <c>flood dead-letters</c>.</summary>
-    public static Command CreateFailed() =>
-        WithListing(new Command("failed", "The earlier name of dead-letters.") { Hidden = true });
+    public static Command CreateList()
+    {
+        var command = new CliSubcommand(
+            "dead-letters", "Lists the dead letters of a durable subscription or consumer group.",
+            "flood dead-letters billing --topic orders --store data/flood.db",
+            "flood dead-letters billing --topic orders --node alice --json");
+        var name = command.AddArgument<string?>(
+            "NAME", ArgumentArity.ZeroOrOne,
+            "The name of the subscription or group. Default: list all that have dead letters.");
+        var selectionOf = AddSelection(
+            command, name, "Only the message with this id, with its whole payload and its exception.",
+            ArgumentArity.ExactlyOne);
+        var causes = command.AddFlag("--causes", "List the causes with their counts and ids, instead of the messages.");
+        var newest = command.AddFlag("--newest", "List the newest first. Default: the oldest first.");
+        var limit = command.AddNumber("--limit", 1, 1_000_000, "N", "List at most this many.");
+        var json = command.AddFlag("--json", "Write one JSON object per line.");
+        command.SetAction(parsed =>
+        {
+            var selection = selectionOf(parsed);
+            var search = selection.Search with
+            {
+                IsNewestFirst = parsed.GetValue(newest), Limit = parsed.GetValue(limit) ?? int.MaxValue,
+            };
+            return parsed.GetValue(causes)
+                ? DeadLetterCommands.ListCauses(selection with { Search = search }, parsed.GetValue(json))
+                : DeadLetterCommands.List(selection with { Search = search }, parsed.GetValue(json));
+        });
+        return command;
+    }
 
     public static Command CreateRetry()
     {
@@ -44,32 +65,6 @@ internal static class DeadLetterVerbs
                 + "node.");
         command.SetAction(parsed => DeadLetterCommands.DeleteGroup(
             parsed.GetValue(node), parsed.GetRequiredValue(name), parsed.GetRequiredValue(topic)));
-        return command;
-    }
-
-    private static Command WithListing(Command command)
-    {
-        var name = command.AddArgument<string?>(
-            "NAME", ArgumentArity.ZeroOrOne,
-            "The name of the subscription or group. Default: list all that have dead letters.");
-        var selectionOf = AddSelection(
-            command, name, "Only the message with this id, with its whole payload and its exception.",
-            ArgumentArity.ExactlyOne);
-        var causes = command.AddFlag("--causes", "List the causes with their counts and ids, instead of the messages.");
-        var newest = command.AddFlag("--newest", "List the newest first. Default: the oldest first.");
-        var limit = command.AddNumber("--limit", 1, 1_000_000, "N", "List at most this many.");
-        var json = command.AddFlag("--json", "Write one JSON object per line.");
-        command.SetAction(parsed =>
-        {
-            var selection = selectionOf(parsed);
-            var search = selection.Search with
-            {
-                IsNewestFirst = parsed.GetValue(newest), Limit = parsed.GetValue(limit) ?? int.MaxValue,
-            };
-            return parsed.GetValue(causes)
-                ? DeadLetterCommands.ListCauses(selection with { Search = search }, parsed.GetValue(json))
-                : DeadLetterCommands.List(selection with { Search = search }, parsed.GetValue(json));
-        });
         return command;
     }
 

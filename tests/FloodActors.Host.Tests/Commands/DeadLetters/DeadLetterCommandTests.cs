@@ -4,8 +4,8 @@ using System.Text.Json;
 namespace FloodActors.Host.Tests.Persistence;
 
 /// <summary>
-/// Tests <c>flood failed</c>, <c>flood retry</c>, <c>flood backup</c> and <c>flood check</c> on the store of a running
-/// application.
+/// Tests <c>flood dead-letters</c>, <c>flood retry</c>, <c>flood backup</c> and <c>flood check</c> on the store of a
+/// running application.
 /// </summary>
 [Trait("Tier", "Integration")]
 public sealed class DeadLetterCommandTests : InFolder
@@ -17,13 +17,14 @@ public sealed class DeadLetterCommandTests : InFolder
     public async Task Dead_lettered_message_is_listed_and_retried()
     {
         await using var shop = await Shop();
-        var names = await Run("failed", "--store", shop.File);
+        var names = await Run("dead-letters", "--store", shop.File);
         Assert.Equal("1  billing", names.Out.Trim());
-        var listed = await Run("failed", "billing", "--store", shop.File);
+        var listed = await Run("dead-letters", "billing", "--store", shop.File);
         Assert.Matches(@"^\S+  [0-9a-f]{32}  tried .+: no such customer\n$", listed.Out);
-        using var json = JsonDocument.Parse((await Run("failed", "billing", "--store", shop.File, "--json")).Out);
+        using var json =
+            JsonDocument.Parse((await Run("dead-letters", "billing", "--store", shop.File, "--json")).Out);
         Assert.Equal("bad", json.RootElement.GetProperty("message").GetProperty("payload").GetString());
-        var unknown = await Run("failed", "biling", "--store", shop.File);
+        var unknown = await Run("dead-letters", "biling", "--store", shop.File);
         Assert.Equal((1, "flood: no dead letters for biling.\n"), (unknown.ExitCode, unknown.Error));
 
         _isFixed = true;
@@ -32,7 +33,8 @@ public sealed class DeadLetterCommandTests : InFolder
         Assert.StartsWith("1 message will be retried", asked.Out, StringComparison.Ordinal);
         await Eventually.Holds(() => _billed.Contains("bad"), "the application has retried the message");
         await Eventually.HoldsAsync(
-            async () => (await Run("failed", "--store", shop.File)).Out.Length == 0, "the dead-letter queue is empty");
+            async () => (await Run("dead-letters", "--store", shop.File)).Out.Length == 0,
+            "the dead-letter queue is empty");
     }
 
     [Fact]
@@ -74,7 +76,8 @@ public sealed class DeadLetterCommandTests : InFolder
         await shop.Flood.ListenAsync("billing", Bill, new SubscriberOptions { Attempts = 1 });
         foreach (var order in new[] { "good", "bad", "next" }) await shop.Append(order);
         await Eventually.HoldsAsync(
-            async () => (await Run("failed", "--store", shop.File)).Out.Length > 0, "an order is dead-lettered");
+            async () => (await Run("dead-letters", "--store", shop.File)).Out.Length > 0,
+            "an order is dead-lettered");
         return shop;
     }
 

@@ -25,7 +25,7 @@ public sealed class DeadLetterTopicTests : LocalApplicationTestBase
         await using var orders = await FailOneMessage(Shop, "orders");
         await using var refunds = await FailOneMessage(Shop, "refunds");
 
-        foreach (var command in new string[][] { ["dead-letters"], ["failed", "--json"], ["retry"] })
+        foreach (var command in new string[][] { ["dead-letters"], ["dead-letters", "--json"], ["retry"] })
             Assert.Contains(
                 "--topic orders or --topic refunds", await ErrorOf([.. command, "billing", "--node", "shop"]));
     }

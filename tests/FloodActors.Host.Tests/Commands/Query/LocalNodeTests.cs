@@ -103,8 +103,9 @@ public sealed class LocalNodeTests : IAsyncLifetime, IDisposable
             "billing", _ => Task.FromException(new IOException(Text)), new SubscriberOptions { Attempts = 1 });
         await _shop.Flood.Topic("names", FloodCodec.Text).AppendAsync(Text, "first");
         await _shop.Append(Text);
-        await Eventually.HoldsAsync(async () => (await Run("failed")).Length > 0, "a message is dead-lettered");
-        string[][] commands = [["nodes"], ["keys"], ["get", "names", "first"], ["failed", "billing"]];
+        await Eventually.HoldsAsync(
+            async () => (await Run("dead-letters")).Length > 0, "a message is dead-lettered");
+        string[][] commands = [["nodes"], ["keys"], ["get", "names", "first"], ["dead-letters", "billing"]];
         foreach (var command in commands)
         {
             var output = await Run([.. command, "--json"]);
@@ -173,7 +174,8 @@ public sealed class LocalNodeTests : IAsyncLifetime, IDisposable
         Console.SetError(errors);
         try
         {
-            Assert.Contains($"{failed[1].Id}", Assert.Single((await Run(["failed", .. queue])).Trim().Split('\n')));
+            Assert.Contains(
+                $"{failed[1].Id}", Assert.Single((await Run(["dead-letters", .. queue])).Trim().Split('\n')));
         }
         finally
         {
