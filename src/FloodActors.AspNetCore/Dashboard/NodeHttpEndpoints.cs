@@ -82,7 +82,7 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         void MapRoute(string path, Func<NodeHttpEndpoints, HttpContext, Task> answer, params string[] methods)
         {
             allowed.Add(path, string.Join(", ", methods));
-            routes.MapMethods(path, methods, Guarded(answer)).Add(endpoint => RoutePrecedence.Apply(endpoint, path));
+            routes.MapMethods(path, methods, Guarded(answer));
         }
 
         RequestDelegate Guarded(Func<NodeHttpEndpoints, HttpContext, Task> answer) => context => guard(context, () =>
