@@ -206,22 +206,22 @@ async function pauseCancelsASingletonTask() {
   await untilService(service => service.isReporting);
   await visit(page, "Groups");
   await press(page, "Pause report");
-  await withResponses(/api\/groups\/pause/, result => result.unsupported.push("south"),
+  await withResponses(/api\/groups\/pause/, result => result.unconfirmed.push("south"),
     () => answer(page, "The task is cancelled", "Pause"));
-  await see("Members of an earlier release cannot pause, and keep working: south.");
+  await see("These members have not confirmed it yet: south.");
   await row(/^report Paused since .*until it is resumed/).waitFor();
   await untilService(service => !service.isReporting);
-  await row("earlier release").waitFor({ state: "detached" });
+  await row("Still working").waitFor({ state: "detached" });
 
   await withResponses(/api\/groups$/, ({ groups }) => {
     groups.find(group => group.name === "report").members
       .push({ node: "south", state: "active", partitions: 0, inFlight: 0 });
     groups.find(group => group.name === "billing").state = "paused";
   }, async () => {
-    await row(/^report .*Still working: south. A member of an earlier release cannot pause/).waitFor();
+    await row(/^report .*Still working: south\./).waitFor();
     await row(/^billing orders paused by failures .* Pause billing$/).waitFor();
     await follow(page, "report");
-    await inspect("older member");
+    await inspect("working member");
   });
   await press(page, "Resume report");
   await untilService(service => service.isReporting);

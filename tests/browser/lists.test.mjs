@@ -61,7 +61,7 @@ await withNodes(180, async () => {
   await page.getByText("1–1", { exact: true }).waitFor();
 
   // An incomplete list does not claim to be empty.
-  const omission = "Jobs of the group reminders in clinic may be missing: south runs an earlier release.";
+  const omission = "Jobs of the group reminders in clinic may be missing: south does not answer.";
   await page.route(/api\/jobs/, route =>
     route.fulfill({ json: { jobs: [], total: 0, next: null, incomplete: [omission] } }));
   await page.getByRole("searchbox").fill("");

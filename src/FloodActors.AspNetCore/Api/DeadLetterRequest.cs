@@ -16,12 +16,6 @@ internal sealed record DeadLetterRequest(string? Group, string? Subscription, st
     /// <summary>The maximum number of dead letters in one response.</summary>
     public const int MaxListed = 100;
 
-    /// <summary>
-    /// A field without effect, which the CLI and the dashboard send with <c>find</c>. Earlier releases refuse the
-    /// unknown field, instead of changing the dead letters whose topic, origin or headers contain the text.
-    /// </summary>
-    public const string StrictField = "strict";
-
     public DeadLetterSearch Search { get; private init; } = new() { Limit = MaxListed, MaxSearchedBytes = 64 << 20 };
 
     /// <summary>Parses the query string of a request that lists dead letters.</summary>
@@ -102,7 +96,8 @@ internal sealed record DeadLetterRequest(string? Group, string? Subscription, st
         "cause" => this with { Search = Search with { Cause = ParseCause(value.GetString()!) } },
         // Ignore an empty search text, because it would select every dead letter.
         "find" => value.ValueEquals("") ? this : this with { Search = Search with { Find = value.GetString() } },
-        StrictField when value.ValueKind == JsonValueKind.True => this,
+        // The CLI and the dashboard of the previous release send this field with "find".
+        "strict" when value.ValueKind == JsonValueKind.True => this,
         _ => throw new ArgumentException($"The field \"{TerminalSanitizer.Of(field)}\" is unknown. {Usage}"),
     };
 

@@ -122,11 +122,8 @@ async function requestChange(queue, verb, target) {
 
 async function changeDeadLetters(queue, verb, target) {
   const { ids, find, cause } = target;
-  // Earlier releases know only `id`.
-  const messages = ids?.length === 1 ? { id: ids[0] } : ids || find || cause ? target : { all: true };
-  // Behind a load balancer, `strict` makes an earlier release refuse a search that would match too much there.
-  const result = await callApi("api/dead-letters/" + verb.toLowerCase(),
-    { ...queue.selector, ...messages, strict: find ? true : undefined });
+  const messages = ids || find || cause ? target : { all: true };
+  const result = await callApi("api/dead-letters/" + verb.toLowerCase(), { ...queue.selector, ...messages });
   deadLetterList.select(deadLetterList.selection, false);
   const wait = verb === "Retry" && groupOfQueue(queue)?.pause ? " Retries wait until the pause ends." : "";
   return result.count === 0 ? "The queue no longer has such messages."

@@ -4,7 +4,7 @@ const jobBadge = name => badge(jobTones[name] ?? "soft", name);
 const jobStatusUrl = id => withQuery("api/jobs/status", { id });
 const jobStatusIntervalMs = 1500;
 const isMessageId = text => /^[\da-f]{32}$/i.test(text ?? "");
-const unrecordedError = "Not recorded: the member has crashed, or ran an earlier release.";
+const unrecordedError = "Not recorded: the member has crashed.";
 
 /** Formats a .NET TimeSpan, such as "1.02:03:04.5". */
 function callDuration(timeSpan) {

@@ -7,11 +7,10 @@ const pauseDurations = {
 const pausePeriod = ({ since, until }) => `since ${moment(since)}, until ${until ? moment(until) : "it is resumed"}`;
 const pauseText = pause => pause && `Paused by an operator ${pausePeriod(pause)}.`;
 
-/** Names the members that still work during a pause. */
+/** Names the members that have not followed a pause yet. */
 function unpausedText(group) {
   const working = group?.pause ? group.members.filter(member => member.state === "active") : [];
-  return working.length > 0
-    && `Still working: ${working.map(member => member.node).join(", ")}. A member of an earlier release cannot pause.`;
+  return working.length > 0 && `Still working: ${working.map(member => member.node).join(", ")}.`;
 }
 
 function pauseButton(group, { size, suffix = "" }) {
@@ -33,12 +32,9 @@ function confirmPause(group) {
 
 async function changePause({ name, topic }, verb, duration) {
   // The empty topic names a singleton task.
-  const { unsupported, unconfirmed } =
-    await callApi("api/groups/" + verb, { group: name, topic: topic ?? "", duration });
+  const { unconfirmed } = await callApi("api/groups/" + verb, { group: name, topic: topic ?? "", duration });
   return [
     `${verb === "pause" ? "Paused" : "Resumed"} ${name}. `,
-    unsupported.length > 0
-      && toned("bad", `Members of an earlier release cannot pause, and keep working: ${unsupported.join(", ")}.`),
-    unconfirmed.length > 0 && toned("warn", ` These members have not confirmed it yet: ${unconfirmed.join(", ")}.`),
+    unconfirmed.length > 0 && toned("warn", `These members have not confirmed it yet: ${unconfirmed.join(", ")}.`),
   ];
 }

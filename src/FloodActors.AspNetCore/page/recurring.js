@@ -69,8 +69,6 @@ function scheduleText({ registered, override, changePending }) {
     override && remark("In the code: ", h("code", {}, registered.cron), ` (${registered.timeZone})`),
     override && remark("Overridden " + moment(override.since)),
     changePending && h("div", { class: "warn" }, "No instance has applied the latest change yet."),
-    override?.unsupportedMembers.length > 0 && h("div", { class: "warn" },
-      `An earlier release ignores the override on ${override.unsupportedMembers.join(", ")}.`),
   ];
 }
 

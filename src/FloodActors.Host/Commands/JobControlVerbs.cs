@@ -24,8 +24,6 @@ internal static class JobControlVerbs
             using var answer = await NodeClient.QueryAsync(
                 parsed.GetValue(node), $"{AdminQueryNames.JobStatus}?id={IdOf(parsed, id)}");
             var status = answer.RootElement;
-            if (!status.TryGetProperty("groups", out _))
-                throw HostException.Failed("this node runs an older release that does not support 'flood job'.");
             if (parsed.GetValue(json)) Console.Out.WriteLine(TerminalSafeJson.TextOf(status));
             if (OptionalText(status, "topic") is null) throw HostException.Failed(Text(status, "note"));
             if (parsed.GetValue(json)) return ExitCodes.Done;

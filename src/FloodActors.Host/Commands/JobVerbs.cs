@@ -53,9 +53,6 @@ internal static class JobVerbs
         foreach (var group in result.GetProperty("groups").EnumerateArray())
             yield return GroupsCommand.TitleOf(group)
                 + (GroupsCommand.PauseOf(group) is { } pause ? $" is paused {pause}." : " is resumed.");
-        foreach (var node in Texts(result, "unsupported"))
-            yield return $"Warning: the member on {node} runs an earlier release, which cannot pause and keeps "
-                + "working. Upgrade or stop it.";
         foreach (var node in Texts(result, "unconfirmed"))
             yield return $"The member on {node} has not confirmed the change, and will follow when it receives it.";
     }

@@ -92,16 +92,13 @@ internal static class ListVerbs
                 string.Join('&', parameters.Select(one => $"{one.Name}={Uri.EscapeDataString($"{one.Value}")}"));
             using var answer = await NodeClient.QueryAsync(parsed.GetValue(node), $"{route}?{query}");
             var page = answer.RootElement;
-            if (!page.TryGetProperty("next", out var next))
-                throw HostException.Failed(
-                    $"this node runs an older release that does not support 'flood {command.Name}'.");
             if (parsed.GetValue(json))
             {
                 Console.Out.WriteLine(TerminalSafeJson.TextOf(page));
                 return ExitCodes.Done;
             }
             foreach (var line in linesOf(page, parsed)) Console.Out.WriteLine(TerminalSanitizer.Of(line));
-            if (next.GetString() is { } more)
+            if (OptionalText(page, "next") is { } more)
                 Console.Out.WriteLine(TerminalSanitizer.Of($"for more, add --cursor {more}"));
             return ExitCodes.Done;
         });

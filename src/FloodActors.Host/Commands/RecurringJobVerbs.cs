@@ -53,8 +53,6 @@ internal static class RecurringJobVerbs
         {
             yield return $"  code     {ScheduleOf(job.GetProperty("registered"))}";
             yield return $"  override {ScheduleOf(change)}, since {ZonedTime(change, "since")}";
-            foreach (var node in change.GetProperty("unsupportedMembers").EnumerateArray())
-                yield return $"  warning  {node} runs an earlier release, which ignores the override";
         }
         if (job.TryGetProperty("changePending", out _))
             yield return "  pending  no instance has applied the latest change of the schedule yet";

@@ -35,10 +35,9 @@ public sealed class JobCommandTests : LocalApplicationTestBase
     }
 
     [Fact]
-    public void Pause_names_the_members_that_do_not_honour_it() => Assert.Collection(
-        JobVerbs.LinesOf(JsonElement.Parse("""{"groups":[],"unsupported":["old"],"unconfirmed":["slow"]}""")),
-        line => Assert.Contains("on old runs an earlier release", line),
-        line => Assert.Contains("on slow has not confirmed", line));
+    public void Pause_names_the_members_that_have_not_confirmed_it() => Assert.Contains(
+        "on slow has not confirmed",
+        Assert.Single(JobVerbs.LinesOf(JsonElement.Parse("""{"groups":[],"unconfirmed":["slow"]}"""))));
 
     [Fact]
     public async Task Scheduled_message_is_listed_until_it_is_cancelled()
@@ -178,21 +177,20 @@ public sealed class JobCommandTests : LocalApplicationTestBase
     }
 
     [Fact]
-    public async Task Older_or_read_only_dashboard_is_explained()
+    public async Task Wrong_URL_or_read_only_dashboard_is_explained()
     {
         await using var app = await ServeAsync(app =>
         {
-            app.Map("/old/{**path}", (string path) => Results.NotFound(new { reason = $"There is no /{path}." }));
             app.MapPost("/api/jobs/{verb}", () => Results.StatusCode(StatusCodes.Status403Forbidden));
             app.MapPost("/api/groups/pause", () => Results.StatusCode(StatusCodes.Status403Forbidden));
         });
         var node = $"--node={app.Urls.Single()}";
 
-        Assert.Contains("its release does not support", await ErrorOf("scheduled", $"{node}/old"));
-        Assert.Contains("its release does not support", await ErrorOf("pause", "billing", $"{node}/old"));
+        Assert.Contains("not a node's dashboard URL", await ErrorOf("scheduled", $"{node}/wrong"));
+        Assert.Contains("not a node's dashboard URL", await ErrorOf("pause", "billing", $"{node}/wrong"));
         Assert.Contains("denies this request", await ErrorOf("pause", "billing", node));
         foreach (var verb in (string[])["job", "cancel-job", "retry-job"])
-            Assert.Contains("its release does not support", await ErrorOf(verb, UnknownId, $"{node}/old"));
+            Assert.Contains("not a node's dashboard URL", await ErrorOf(verb, UnknownId, $"{node}/wrong"));
         Assert.Contains("denies this request", await ErrorOf("cancel-job", UnknownId, node));
     }
 

@@ -31,15 +31,13 @@ internal static class DeadLetterCommands
             return ExitCodes.Done;
         }
         selection = await selection.WithTopicAsync();
-        var (omissions, id) = (new HashSet<string>(), selection.Search.Ids?.Single().ToString());
+        var (omissions, isDetailed) = (new HashSet<string>(), selection.Search.Ids is not null);
         var all = (await selection.ListAsync(omission => omissions.Add(omission)))
-            .SelectMany(page => page.GetProperty("deadLetters").EnumerateArray())
-            // Earlier releases ignore the id in the query.
-            .Where(dead => id is null || dead.GetProperty("id").ValueEquals(id)).ToList();
+            .SelectMany(page => page.GetProperty("deadLetters").EnumerateArray()).ToList();
         foreach (var omission in omissions) Warn(omission);
         if (all.Count + omissions.Count == 0 && !json) throw await NothingFound(selection);
         foreach (var dead in all)
-            Console.Out.WriteLine(json ? TerminalSafeJson.TextOf(dead) : TextOf(dead, isDetailed: id is not null));
+            Console.Out.WriteLine(json ? TerminalSafeJson.TextOf(dead) : TextOf(dead, isDetailed));
         return ExitCodes.Done;
     }
 
@@ -110,8 +108,7 @@ internal static class DeadLetterCommands
             var attempts => $"tried {attempts} times",
         };
         if (!isDetailed) payload = HumanFormat.Truncate(payload, PayloadColumns);
-        // Earlier releases send neither the last failure nor the trace id.
-        var failedAt = dead.TryGetProperty("lastFailure", out var last) ? last : dead.GetProperty("since");
+        var failedAt = dead.GetProperty("lastFailure");
         var inner = dead.TryGetProperty("innerError", out var error) ? $" ---> {error}" : "";
         var text = TerminalSanitizer.Of(
             $"{HumanFormat.Time(failedAt.GetDateTimeOffset(), DateTimeOffset.Now)}  "

@@ -70,10 +70,8 @@ internal sealed record DeadLetterSelection(
             return await QueryPagesAsync(isGroup);
         var oldest = await QueryAsync(isGroup, Search);
         var omitted = oldest.GetProperty("total").GetInt32() - oldest.GetProperty("deadLetters").GetArrayLength();
-        // Earlier releases send no cursor, and list only the oldest dead letters.
-        var how = oldest.TryGetProperty("next", out _)
-            ? "with --newest or --limit" : "on the node's machine, without a URL";
-        if (omitted > 0 && Search.Ids is null) onOmitted($"{omitted} newer dead letters are omitted: list them {how}.");
+        if (omitted > 0 && Search.Ids is null)
+            onOmitted($"{omitted} newer dead letters are omitted: list them with --newest or --limit.");
         return [oldest];
     }
 
@@ -116,31 +114,13 @@ internal sealed record DeadLetterSelection(
         {
             var request = RequestOf(isGroup);
             request["all"] = Search is { Ids: null, Find: null, Cause: null };
-            // Earlier releases know only "id".
-            if (ids is [var id]) request["id"] = $"{id}";
-            else if (ids.Length > 0) request["ids"] = new JsonArray([.. ids.Select(one => (JsonNode)$"{one}")]);
-            using var answer = await PostAsync(discards ? "dead-letters/discard" : "dead-letters/retry", request);
+            if (ids.Length > 0) request["ids"] = new JsonArray([.. ids.Select(one => (JsonNode)$"{one}")]);
+            using var answer = await NodeClient.QueryAsync(
+                Node, discards ? "dead-letters/discard" : "dead-letters/retry", request.ToJsonString());
             count += answer.RootElement.GetProperty("count").GetInt32();
             if (answer.RootElement.TryGetProperty("unsearched", out var rest)) unsearched = rest.GetInt32();
         }
         return (count, unsearched);
-    }
-
-    private async Task<JsonDocument> PostAsync(string route, JsonObject request)
-    {
-        const string Strict = DeadLetterRequest.StrictField;
-        if (Search.Find is not null) request[Strict] = true;
-        try
-        {
-            return await NodeClient.QueryAsync(Node, route, request.ToJsonString());
-        }
-        catch (HostException e) when (e.Message.Contains($"\"{Strict}\" is unknown", StringComparison.Ordinal))
-        {
-            throw HostException.Failed(
-                "nothing was changed, because the node runs an earlier release, whose search also matches the topic, "
-                + "the origin and the headers. Upgrade it, use --message or --cause, or run this command on its "
-                + "machine without a URL.");
-        }
     }
 
     /// <summary>Searches the queue once. The result is split into pages to limit the size of a JSON document.</summary>
@@ -161,12 +141,9 @@ internal sealed record DeadLetterSelection(
         do
         {
             var page = await QueryAsync(isGroup, rest);
-            if (!page.TryGetProperty("next", out var next))
-                throw HostException.Failed("the node runs an earlier release, which can only list its oldest dead "
-                    + "letters. Upgrade it, or run this command on its machine without a URL.");
             pages.Add(page);
             var listed = page.GetProperty("deadLetters").GetArrayLength();
-            rest = rest with { Cursor = next.GetString(), Limit = rest.Limit - listed };
+            rest = rest with { Cursor = page.GetProperty("next").GetString(), Limit = rest.Limit - listed };
         }
         while (rest is { Cursor: not null, Limit: > 0 });
         return pages;
@@ -215,8 +192,7 @@ internal sealed record DeadLetterSelection(
     private async Task<JsonElement?> FindGroupAsync()
     {
         using var answer = await NodeClient.QueryAsync(Node, AdminQueryNames.Groups);
-        if (!answer.RootElement.TryGetProperty("groups", out var groups)) return null;
-        foreach (var group in groups.EnumerateArray())
+        foreach (var group in answer.RootElement.GetProperty("groups").EnumerateArray())
             if (group.GetProperty("name").GetString() == Name && group.GetProperty("topic").GetString() == Topic)
                 return group.Clone();
         return null;
@@ -243,9 +219,9 @@ internal sealed record DeadLetterSelection(
         string route, string name, string count)
     {
         using var answer = await NodeClient.QueryAsync(Node, route);
-        return !answer.RootElement.TryGetProperty(route, out var queues) ? [] :
+        return
         [
-            .. queues.EnumerateArray().Select(queue => (
+            .. answer.RootElement.GetProperty(route).EnumerateArray().Select(queue => (
                 queue.GetProperty(name).GetString()!, queue.GetProperty("topic").GetString(),
                 queue.GetProperty(count).GetInt32())),
         ];

@@ -167,9 +167,7 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
             var peers = (await _flood.FlushAsync(deadline)).Peers;
             if (peers.Any(flushed => flushed.Outcome == FlushOutcome.Taken)) return;
             if (peers.Any(flushed => flushed.Outcome == FlushOutcome.Skipped))
-                throw HostException.Failed(
-                    $"{peer} does not accept messages of this size (flood.max-message-size). A node of an earlier "
-                    + "release also refuses large headers.");
+                throw HostException.Failed($"{peer} does not accept messages of this size (flood.max-message-size).");
         }
     }
 }

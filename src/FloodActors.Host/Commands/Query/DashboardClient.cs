@@ -83,7 +83,7 @@ internal sealed class DashboardClient(Uri url)
                 + $"or set {AuthorizationVariable}='Bearer TOKEN' in the environment.");
         using var timeout = new CancellationTokenSource(JsonResponseReader.Timeout);
         var body = (await answer.Content.ReadAsStringAsync(timeout.Token)).Trim();
-        return FieldIn(body, "outcome") is not null && ReasonIn(body) is not null
+        return FieldIn(body, "outcome") is not null && FieldIn(body, "reason") is not null
             ? JsonDocument.Parse(body) : throw HostException.Failed(DescribeFailure(answer, body));
     }
 
@@ -91,21 +91,14 @@ internal sealed class DashboardClient(Uri url)
     {
         if (answer.StatusCode == HttpStatusCode.Forbidden && body.Length == 0)
             return $"{Url} denies this request to this user; HTTP status 403.";
-        if (ReasonIn(body) is { } refusal)
+        if (FieldIn(body, "reason") is { } refusal)
             return $"{Url} refused the request: {TerminalSanitizer.Of(HumanFormat.Truncate(refusal, 300))}";
         var reason = answer.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.MisdirectedRequest
                 or HttpStatusCode.BadRequest or HttpStatusCode.Conflict
             ? TerminalSanitizer.Of(HumanFormat.Truncate(body, 300))
-            : answer.StatusCode is HttpStatusCode.NotFound
-                ? $"{NotADashboard}, or its release does not support this query; HTTP status 404."
-                : $"{NotADashboard}; HTTP status {(int)answer.StatusCode}.";
+            : $"{NotADashboard}; HTTP status {(int)answer.StatusCode}.";
         return $"{Url} does not answer: {reason}";
     }
-
-    /// <summary>Returns the reason in a node's error, or null if the body has none or the route is unknown.</summary>
-    private static string? ReasonIn(string body) =>
-        FieldIn(body, "reason") is { } reason && !reason.StartsWith("There is no /api/", StringComparison.Ordinal)
-            ? reason : null;
 
     /// <summary>
     /// Returns a string field of the response, or null if the body is not a JSON object with that field.

@@ -11,8 +11,7 @@ internal static class GroupsCommand
     public static async Task<int> Run(string? node, bool json)
     {
         using var answer = await NodeClient.QueryAsync(node, AdminQueryNames.Groups);
-        if (!answer.RootElement.TryGetProperty("groups", out var groups))
-            throw HostException.Failed("this node runs an older release that cannot list consumer groups.");
+        var groups = answer.RootElement.GetProperty("groups");
         if (json) Console.Out.WriteLine(TerminalSafeJson.TextOf(answer.RootElement));
         else foreach (var line in LinesOf(groups)) Console.Out.WriteLine(line);
         return ExitCodes.Done;

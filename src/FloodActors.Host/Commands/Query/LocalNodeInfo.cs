@@ -31,7 +31,7 @@ internal sealed record LocalNodeInfo(string Socket, string Name, string Address,
         about.GetProperty("config").GetString(),
         SettingsIn(about))
     {
-        Store = about.TryGetProperty("store", out var store) ? store.GetString() : null,
+        Store = about.GetProperty("store").GetString(),
     };
 
     /// <summary>Returns true if the selector is this node's name, its address in any notation, or its port.</summary>
@@ -44,11 +44,7 @@ internal sealed record LocalNodeInfo(string Socket, string Name, string Address,
             || endpoint.EndsWith($":{selector}", StringComparison.Ordinal);
     }
 
-    /// <summary>
-    /// Returns the <c>settings</c> object of a node's response as HOCON. Returns an empty string for older releases,
-    /// which do not send it.
-    /// </summary>
-    private static string SettingsIn(JsonElement about) => about.TryGetProperty("settings", out var settings)
-        ? string.Join('\n', settings.EnumerateObject().Select(one => $"{one.Name} = {one.Value.GetRawText()}"))
-        : "";
+    /// <summary>Returns the <c>settings</c> object of a node's response as HOCON.</summary>
+    private static string SettingsIn(JsonElement about) => string.Join(
+        '\n', about.GetProperty("settings").EnumerateObject().Select(one => $"{one.Name} = {one.Value.GetRawText()}"));
 }

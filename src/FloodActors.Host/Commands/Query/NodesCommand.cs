@@ -36,9 +36,7 @@ internal static class NodesCommand
     }
 
     private static IEnumerable<JsonElement> NodesOf(JsonDocument answer) =>
-        answer.RootElement.TryGetProperty("nodes", out var nodes)
-            ? nodes.EnumerateArray()
-            : throw HostException.Failed("this node runs an older release that cannot list the nodes of the flood.");
+        answer.RootElement.GetProperty("nodes").EnumerateArray();
 
     private static bool HasNoAdvertisement(JsonElement node) => !node.TryGetProperty("since", out _);
 

@@ -14,8 +14,6 @@ internal static class TopicsCommand
         var filter = text is null ? ""
             : DashboardClient.IsUrl(node, out _) ? $"?find={Uri.EscapeDataString(text)}" : $" {text}";
         using var answer = await NodeClient.QueryAsync(node, AdminQueryNames.Topics + filter);
-        if (!answer.RootElement.TryGetProperty("topics", out _))
-            throw HostException.Failed("this node runs an older release that cannot list topics.");
         if (json) Console.Out.WriteLine(TerminalSafeJson.TextOf(answer.RootElement));
         else foreach (var line in LinesOf(answer.RootElement)) Console.Out.WriteLine(TerminalSanitizer.Of(line));
         return ExitCodes.Done;
