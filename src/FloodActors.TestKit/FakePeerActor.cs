@@ -107,7 +107,7 @@ internal sealed class FakePeerActor(FloodSettings settings, IActorRef probe, ulo
         Self.Path.Name, Self.Path.ToStringWithAddress(((ExtendedActorSystem)Context.System).Provider.DefaultAddress),
         incarnation, LinkAdmissionPolicy.ModeOf(settings))
     {
-        Capabilities = ProtocolCapabilities.Version4 with { Features = LinkFeatures.HeaderExtensions },
+        Capabilities = ProtocolCapabilities.Probe,
         Window = settings.Window,
         MaxFrame = settings.MaxFrame,
         MaxMessageSize = settings.MaxMessageSize,

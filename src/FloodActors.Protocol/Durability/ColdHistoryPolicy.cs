@@ -4,10 +4,10 @@ using FloodActors.Peers;
 namespace FloodActors.Durability;
 
 /// <summary>
-/// Decides when messages that arrived as <see cref="MessageAge.IsCold"/> are offered to a peer that deduplicates by id
-/// alone. The marks on a copy from an earlier release are estimates, and can cover the newest messages. Once the copy
-/// is complete, the local log shows which messages are recent. A peer then gets its usual history, if its own log is
-/// too short for it to have forgotten an id.
+/// Decides when messages that arrived as <see cref="MessageAge.IsCold"/> are offered to a peer without a store, which
+/// deduplicates by id alone. The marks can cover the newest messages, because stores keep and pass on the marks that
+/// earlier builds only estimated. Once a copy is complete, the local log shows which messages are recent. A peer then
+/// gets its usual history, if its own log is too short for it to have forgotten an id.
 /// </summary>
 internal sealed class ColdHistoryPolicy(FloodSettings settings, FloodState state)
 {
@@ -19,11 +19,8 @@ internal sealed class ColdHistoryPolicy(FloodSettings settings, FloodState state
         peer.History.HasShortLog = peer.Link?.Node?.Dropped < peer.DeduplicationDepth;
     }
 
-    /// <summary>
-    /// Notes a complete copy for the next <see cref="Update"/>. The short log of an earlier release does not count,
-    /// because it cannot have supplied cold messages.
-    /// </summary>
-    public void OnCopyCompleted(Peer source) => _isCopyComplete |= source.CopiesWholeLog || !source.History.HasShortLog;
+    /// <summary>Notes a complete copy for the next <see cref="Update"/>.</summary>
+    public void OnCopyCompleted() => _isCopyComplete = true;
 
     /// <summary>When a copy is complete, offers the recent history that was withheld while it ran.</summary>
     public void Update()
@@ -35,8 +32,7 @@ internal sealed class ColdHistoryPolicy(FloodSettings settings, FloodState state
         foreach (var peer in state.Peers)
         {
             if (peer.History is not { HasShortLog: true, Withheld: var (first, end) } history) continue;
-            var depth = peer.LogId == 0 ? settings.Capacity : peer.DeduplicationDepth;
-            var from = Math.Max(first, Math.Max(summary.RecentFrom, state.Log.Next - depth));
+            var from = Math.Max(first, Math.Max(summary.RecentFrom, state.Log.Next - settings.Capacity));
             if (from < end) history.OfferAgainFrom = from;
             history.Withheld = null;
         }

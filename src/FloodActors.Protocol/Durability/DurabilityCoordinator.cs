@@ -34,7 +34,7 @@ internal sealed class DurabilityCoordinator
         Checkpoints = new ReplicationCheckpoints(settings, storedLog, log, call, state.Retention);
         _storeRules = new StoreRuleComparer(state.Keys.Topics, call);
         Unstored = new UnstoredMessageSet(settings, seen, call);
-        Local = new LocalDurabilityTracker(log, state.Keys, seen, refused, Unstored, _storeRules, call);
+        Local = new LocalDurabilityTracker(log, state.Keys, seen, refused, Unstored, call);
         PeerCopies = new PeerCopyTracker(call, state.Deadlines);
         WriteBuffer = new StoreWriteBuffer(
             storedLog, log, state.Keys, seen, Checkpoints, state.Subscribers.Durable, state.Gaps,
@@ -68,7 +68,7 @@ internal sealed class DurabilityCoordinator
     /// </param>
     public void Begin(Peer peer, ulong peerLog, long reportedDeleted)
     {
-        if (_state.StoredLog.HasStore && peerLog != 0 && peer.Capabilities.Has(LinkFeatures.Disks))
+        if (_state.StoredLog.HasStore && peerLog != 0)
         {
             peer.Outbox.Durability = new LinkDurabilityRecordHandler(peer, Checkpoints, Local, PeerCopies, _storeRules);
             _storeRules.Send(peer);

@@ -11,8 +11,6 @@ internal sealed class LinkDurabilityRecordHandler(
     Peer peer, ReplicationCheckpoints checkpoints, LocalDurabilityTracker local, PeerCopyTracker peerCopies,
     StoreRuleComparer rules) : IDurabilityExchange
 {
-    private (long Last, long Earlier) _losses;
-
     public Peer Peer => peer;
 
     /// <summary>True once the link has closed.</summary>
@@ -29,7 +27,7 @@ internal sealed class LinkDurabilityRecordHandler(
     /// </summary>
     public long RequestedUpTo { get; set; }
 
-    /// <summary>The peer's <c>store</c> rules; null until they are known, and for an earlier release.</summary>
+    /// <summary>The peer's <c>store</c> rules; null until they are known.</summary>
     public TopicRules? PeerRules { get; set; }
 
     /// <summary>Whether the peer stores the topic in this header; null if its rules are unknown.</summary>
@@ -59,20 +57,5 @@ internal sealed class LinkDurabilityRecordHandler(
     public void SendResponse(byte[] answer)
     {
         if (!IsClosed) peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Synced, null, answer));
-    }
-
-    /// <summary>
-    /// Returns true if everything that the peer sent since its previous request is in the local store. Used for peers
-    /// whose requests do not list message ids.
-    /// </summary>
-    /// <param name="losses">The total number of rejected messages and store losses.</param>
-    public bool HasAll(long losses)
-    {
-        // To decide whether any of the peer's messages may have been lost, compare this node's loss count with its
-        // value at the second-to-last response. The peer had received that response before it sent its previous
-        // request, so older losses cannot affect this request.
-        var hasAll = losses == _losses.Earlier;
-        _losses = (losses, _losses.Last);
-        return hasAll;
     }
 }

@@ -16,7 +16,7 @@ namespace FloodActors.Durability;
 /// </summary>
 internal sealed class LocalDurabilityTracker(
     FloodLog log, KeyMap keys, SeenSet seen, RecentMessageIdSet refused, UnstoredMessageSet unstored,
-    StoreRuleComparer rules, SharedNodeContext shared)
+    SharedNodeContext shared)
 {
     /// <summary>
     /// How long a lost message affects the responses to <c>Sync</c> requests, in milliseconds. No append waits this
@@ -33,7 +33,6 @@ internal sealed class LocalDurabilityTracker(
     private readonly HashSet<MessageId> _loaded = [];
     private long? _lostAt;
     private long _lostEnd = SeenSet.NoPosition;
-    private int _losses;
     private long _abandoned;
 
     /// <summary>How much is durable on disk: a position in the log, and a value of the key update counter.</summary>
@@ -51,8 +50,7 @@ internal sealed class LocalDurabilityTracker(
         // A new request supersedes the peer's previous request. Requests from closed links are dropped too.
         _pendingSyncs.RemoveAll(sync => sync.Requester == peer || sync.Requester.IsClosed);
         _pendingSyncs.Add(new PendingDurabilityConfirmation(
-            peer, DurabilityRequestCodec.NumberOf(request), log.End, keys.Changes,
-            DurabilityRequestCodec.HasIds(request) ? Find(request) : null));
+            peer, DurabilityRequestCodec.NumberOf(request), log.End, keys.Changes, Find(request)));
         OnDurable(Durable.Position, Durable.KeyChange);
     }
 
@@ -67,23 +65,14 @@ internal sealed class LocalDurabilityTracker(
         _pendingSyncs.RemoveAll(sync =>
         {
             if (sync.Position > position || sync.KeyChange > keyChange) return false;
-            var (number, to) = (sync.Number, sync.Requester);
-            foreach (var message in keys.Topics.HasUnstoredTopics ? sync.Messages ?? [] : [])
-                if (log.Holds(message.Position)) rules.OnCopyRequested(to, log.HeaderOf(message.Position));
-            to.SendResponse(sync.Messages is { } asked
-                ? DurabilityRequestCodec.EncodeResponse(
-                    number, [.. asked.Where(IsMissing).Select(message => message.Id)])
-                : DurabilityRequestCodec.EncodeResponse(to.HasAll(_losses + refused.Count) ? number : ~number, []));
+            sync.Requester.SendResponse(DurabilityRequestCodec.EncodeResponse(
+                sync.Number, [.. sync.Messages.Where(IsMissing).Select(message => message.Id)]));
             return true;
         });
     }
 
     /// <summary>Records that some messages before <c>end</c> will never reach the store.</summary>
-    public void OnLost(long end)
-    {
-        _losses++;
-        (_lostAt, _lostEnd) = (shared.Now, Math.Max(_lostEnd, end));
-    }
+    public void OnLost(long end) => (_lostAt, _lostEnd) = (shared.Now, Math.Max(_lostEnd, end));
 
     /// <summary>
     /// Returns true if a previously seen message will be in the store once the current log has been written.
@@ -97,7 +86,6 @@ internal sealed class LocalDurabilityTracker(
     public void OnRestart(RecoveredState stored)
     {
         if (!seen.UsesSequenceIds) return;
-        _losses++;
         foreach (var (origin, numbers) in stored.Origins) _seenBeforeRestart[origin] = numbers[^1].To;
         _loaded.UnionWith(stored.Ids.Concat(stored.Recent.Select(message => message.Id)).TakeLast(MaxLoadedIds));
     }
@@ -146,8 +134,8 @@ internal sealed class LocalDurabilityTracker(
     /// <param name="Number">The request number.</param>
     /// <param name="Position">The end of the log when the request arrived.</param>
     /// <param name="KeyChange">The last key change when the request arrived.</param>
-    /// <param name="Messages">The requested messages; null if the request lists no ids.</param>
+    /// <param name="Messages">The requested messages.</param>
     private sealed record PendingDurabilityConfirmation(
         LinkDurabilityRecordHandler Requester, ulong Number, long Position, long KeyChange,
-        MessagePositionLookupResult[]? Messages);
+        MessagePositionLookupResult[] Messages);
 }

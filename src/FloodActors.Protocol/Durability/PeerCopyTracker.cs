@@ -53,10 +53,8 @@ internal sealed class PeerCopyTracker
         var (peer, messages) = (exchange.Peer, CollectUnrequested(exchange));
         if (messages.Count == 0) return;
         exchange.PendingRequest = (++_requestNumber, messages);
-        var request = peer.Capabilities.Has(LinkFeatures.DiskIds)
-            ? DurabilityRequestCodec.EncodeRequest(
-                _requestNumber, IdsOf(messages, areValues: false), IdsOf(messages, areValues: true))
-            : DurabilityRequestCodec.EncodeRequest(_requestNumber);
+        var request = DurabilityRequestCodec.EncodeRequest(
+            _requestNumber, IdsOf(messages, areValues: false), IdsOf(messages, areValues: true));
         into.Add(new LinkRecord(RecordType.Sync, null, request));
         peer.Cursor.InFlight.Add(InFlightBatches.EntryOverhead + request.Length);
     }
@@ -64,26 +62,15 @@ internal sealed class PeerCopyTracker
     /// <summary>Handles a <c>Synced</c> response, which lists the messages missing from the peer's store.</summary>
     public void OnSyncResponse(LinkDurabilityRecordHandler exchange, ReadOnlySpan<byte> response)
     {
-        var (peer, number) = (exchange.Peer, DurabilityRequestCodec.NumberOf(response));
-        if (exchange.PendingRequest is not { } asked || (number != asked.Number && number != ~asked.Number)) return;
+        if (exchange.PendingRequest is not { } asked || DurabilityRequestCodec.NumberOf(response) != asked.Number)
+            return;
         ResponseCount++;
         exchange.PendingRequest = null;
         var missing = DurabilityRequestCodec.IdsIn(response);
-        _selector.OnResponse(exchange, hasAll: missing.Count == 0 && number == asked.Number);
-        if (peer.Capabilities.Has(LinkFeatures.DiskIds))
-        {
-            // The peer's rules also cover a keyed value that was replaced before the peer had seen its topic.
-            foreach (var message in asked.Messages)
-                message[peer.LogId] = !missing.Contains(message.Id) && exchange.Stores(message.Header) != false;
-            return;
-        }
-        // This peer's protocol version has no message ids in its requests. Its response can list rejected messages that
-        // were not asked about, so check every message that an append waits for.
-        foreach (var message in _awaited)
-            if (missing.Contains(message.Id)) message[peer.LogId] = false;
-        if (number != asked.Number) return;
+        _selector.OnResponse(exchange, hasAll: missing.Count == 0);
+        // The peer's rules also cover a keyed value that was replaced before the peer had seen its topic.
         foreach (var message in asked.Messages)
-            if (peer.SkipCounts.GapsBefore < (message.IsDuplicate ? 1 : message.Position)) message[peer.LogId] ??= true;
+            message[exchange.Peer.LogId] = !missing.Contains(message.Id) && exchange.Stores(message.Header) != false;
     }
 
     /// <summary>

@@ -1,5 +1,4 @@
 using FloodActors.Peers;
-using FloodActors.Wire;
 
 namespace FloodActors.Durability;
 
@@ -72,13 +71,8 @@ internal sealed class PendingPeerCopies(MessageId id, long position, long keyCha
         }
     }
 
-    /// <summary>
-    /// False if the message is too large for the peer, or changes a schedule that the peer lacks. An earlier release
-    /// confirms even a topic that it does not store, so its answer cannot stand for the message's only copy.
-    /// </summary>
-    public bool CanBeConfirmedBy(Peer peer) => Size <= peer.MaxMessageSize
-        && (peer.KeepsSchedule || !ReservedTopics.IsScheduled(Header))
-        && (!IsUnstored || peer.Capabilities.Has(LinkFeatures.StoreRules));
+    /// <summary>False if the message is too large for the peer.</summary>
+    public bool CanBeConfirmedBy(Peer peer) => Size <= peer.MaxMessageSize;
 
     /// <summary>True if stores are linked, and each of them lacks the message or cannot confirm it.</summary>
     public bool IsRefusedByAll(List<Peer> peers)

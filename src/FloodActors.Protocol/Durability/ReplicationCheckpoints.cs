@@ -150,7 +150,6 @@ internal sealed class ReplicationCheckpoints(
         _checkpoints.Remove(peer.LogId);
         _checkpoints.Add(peer.LogId, new ReplicationCheckpoint(peer.LogId, wire.Epoch, wire.Position));
         _unsaved.Add(peer.LogId);
-        peer.History.ColdUntil = Math.Min(peer.History.ColdUntil, EstimateColdEnd(peer));
         if (_checkpoints.Count <= MaxLogs) return;
         _unsaved.Remove(_checkpoints.GetAt(0).Key);
         _checkpoints.RemoveAt(0);
@@ -164,19 +163,10 @@ internal sealed class ReplicationCheckpoints(
         var checkpoint = _checkpoints.GetValueOrDefault(peer.LogId);
         var history = peer.History;
         (history.StoredBacklog, history.LogEndAtStart) = (StoredBacklogOf(peer), log.Next);
-        // An earlier release sends only as many of its newest messages as this node says it can deduplicate. To get the
-        // older ones, state no limit, and estimate which of them are cold (too old to be recognized by their ids). Keep
-        // the limit if this node may have forgotten ids and lacks only a small part of the peer's log.
-        var lacking = history.StoredBacklog - (checkpoint.Position > 0 ? 0 : log.Next - First);
-        var liftsLimit = !peer.CopiesWholeLog
-            && (history.SyncedNumbers is not { Count: > 0 } || lacking > AnnounceLimit / 2);
-        if (liftsLimit) history.ColdUntil = EstimateColdEnd(peer);
-        var depth = liftsLimit ? long.MaxValue : AnnounceLimit;
-        var wire = new WireReplicationCheckpoint(checkpoint.Position, checkpoint.Epoch, depth)
+        var place = new WireReplicationCheckpoint(checkpoint.Position, checkpoint.Epoch, AnnounceLimit)
             .ToBytes(WireReplicationCheckpoint.Size);
-        if (peer.CopiesWholeLog)
-            wire = [.. wire, .. new ClockReading(storedLog.Ages.WallTicks, shared.UptimeMs).ToBytes()];
-        peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Place, null, wire));
+        byte[] body = [.. place, .. new ClockReading(storedLog.Ages.WallTicks, shared.UptimeMs).ToBytes()];
+        peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Place, null, body));
     }
 
     /// <summary>
@@ -184,9 +174,6 @@ internal sealed class ReplicationCheckpoints(
     /// </summary>
     private long StoredBacklogOf(Peer peer) =>
         peer.Link?.Node is { } info ? Math.Max(0, info.Dropped - Math.Max(info.Deleted, PositionIn(peer.LogId))) : 0;
-
-    /// <summary>Returns where the local log will end once the peer has sent its cold messages.</summary>
-    private long EstimateColdEnd(Peer peer) => log.Next + StoredBacklogOf(peer) - AnnounceLimit;
 
     /// <summary>
     /// Starts sending the log from the peer's checkpoint, or from the beginning if the peer has none.
@@ -210,9 +197,6 @@ internal sealed class ReplicationCheckpoints(
             // Beyond its deduplication depth, keep the filter: the peer would request even the messages that it has.
             if (log.Next - peer.Cursor.Acked <= peer.DeduplicationDepth) peer.Outbox.StoreFilter = null;
         }
-        // Record that the peer may lack any message before the resume position, because messages may have been skipped
-        // for it before it restarted.
-        peer.SkipCounts.SetGapsBefore(peer.Cursor.Acked);
         peer.Outbox.CheckpointPosition = peer.Cursor.Acked;
     }
 }

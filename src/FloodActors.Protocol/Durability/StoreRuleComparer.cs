@@ -27,22 +27,12 @@ internal sealed class StoreRuleComparer(TopicRules own, SharedNodeContext shared
     /// <summary>Takes a peer's encoded rules. Only the first call for a link has an effect.</summary>
     public void OnRules(LinkDurabilityRecordHandler link, ReadOnlySpan<byte> rules)
     {
-        if (link.PeerRules is not null || !link.Peer.Capabilities.Has(LinkFeatures.StoreRules)) return;
+        if (link.PeerRules is not null) return;
         link.PeerRules = rules.SequenceEqual(_encoded) ? own : StoreRulesCodec.Decode(rules);
         if (link.PeerRules == own) return;
         if (_differing.Count == 0) shared.MessageAdded += Compare;
         _differing.Add(link);
         _comparedTopics.Clear();
-    }
-
-    /// <summary>
-    /// Handles a peer's request to confirm a message. A node of an earlier release sends no rules, but makes such a
-    /// request only for a topic that it stores.
-    /// </summary>
-    public void OnCopyRequested(LinkDurabilityRecordHandler link, ReadOnlySpan<byte> header)
-    {
-        if (link.PeerRules is null && own.IsUnstored(header))
-            WarnIfDifferent(link.Peer, TopicRules.None, MessageHeader.TopicOf(header));
     }
 
     /// <summary>Forgets the links that have closed.</summary>

@@ -112,7 +112,7 @@ internal sealed partial class GapDetector
     {
         if (stored.Progress is not { Length: >= SnapshotHeader } bytes) return stored;
         var (from, before) = (BinaryPrimitives.ReadInt64BigEndian(bytes), stored.Next - stored.Recent.Count);
-        // The snapshot is damaged, or an earlier release that does not update it has used the store for a long time.
+        // The snapshot is damaged, or an earlier build that did not update it has used the store for a long time.
         if (from < Math.Max(0, before - SettingsTable.MaxCapacity)) return stored;
         Dictionary<ulong, long> counts = [];
         string? failure = null;
@@ -134,7 +134,7 @@ internal sealed partial class GapDetector
     }
 
     /// <summary>
-    /// Restores the version vector from the store. If an earlier release wrote the store, there is no snapshot, and the
+    /// Restores the version vector from the store. If an earlier build wrote the store, there is no snapshot, and the
     /// node is treated as starting for the first time.
     /// </summary>
     public void Restore(RecoveredState stored)
@@ -197,8 +197,8 @@ internal sealed partial class GapDetector
     {
         foreach (var (origin, _, count) in received.Entries)
             if (count > 0 && Find(origin) is { Highest: var last }) summary.Numbers.Add(origin, last - count + 1, last);
-        // An earlier release saved no summary, only each origin's latest range of numbers. In a long log, treat all
-        // lower numbers as seen too: the node has received or skipped them, and its subscribers are past them.
+        // An old store has no summary, only each origin's latest range of numbers. In a long log, treat all lower
+        // numbers as seen too: the node has received or skipped them, and its subscribers are past them.
         if (summary.IsFromSnapshot || _wasInterrupted || logEnd < settings.SeenMaxCount / 2) return;
         foreach (var progress in _origins.Values.Where(progress => progress.Highest > 0))
             summary.Numbers.Add(progress.Origin, 1, progress.Highest);

@@ -15,8 +15,8 @@ namespace FloodActors.Ingest;
 /// a message. A jump therefore counts only while the peer has announced that gaps follow. A node that finds a hole
 /// announces gaps to all its peers, so the announcement travels as far as the loss does.</para>
 /// <para>A hole is history, and not a loss, if a message's age or the peer's announcement shows that it predates this
-/// node's first run. In case of doubt, the node reports a loss. In particular, a message without a number, which comes
-/// from an earlier release or its store, fills no hole.</para>
+/// node's first run. In case of doubt, the node reports a loss. In particular, a message without a number fills no
+/// hole. It comes from a stream, a probe, or the store of an earlier build.</para>
 /// </remarks>
 internal sealed partial class GapDetector(
     FloodSettings settings, Origin self, FloodLog log, SharedNodeContext shared, PeerList peers,
@@ -134,7 +134,7 @@ internal sealed partial class GapDetector(
         if (entry.Number == 0)
         {
             // This node cannot detect a gap before a message without a number. A peer that gets a numbered copy can,
-            // but only after a gap warning, so forward the sender's warning. An earlier release never ends a warning.
+            // but only after a gap warning, so forward the sender's warning. A stream or probe never ends a warning.
             if (orderedBy.Gaps.InboundMayHaveGaps && orderedBy.Capabilities.Has(LinkFeatures.Progress)) AnnounceGap();
             OnPassedOver(publishedAtMs);
         }
@@ -175,9 +175,9 @@ internal sealed partial class GapDetector(
         if (number == 0 || origin == self.Incarnation) return;
         var known = Find(origin);
         if (known is { HasHoles: false } && number <= known.Highest) return;
-        // Decide whether a jump in the sequence numbers can mean a loss. A peer on the current release warns before it
-        // skips messages, so a jump counts only after such a warning. A peer on an earlier release never warns, so any
-        // jump after the publisher's first known number counts.
+        // Decide whether a jump in the sequence numbers can mean a loss. A node warns before it skips messages, so a
+        // jump counts only after such a warning. A probe never warns, so any jump after the publisher's first known
+        // number counts.
         var mayBeLoss = orderedBy.Capabilities.Has(LinkFeatures.Progress)
             ? orderedBy.Gaps.InboundMayHaveGaps : known is { Highest: > 0 };
         // Report no loss for an unknown publisher if active publishers have been evicted from the version vector. An

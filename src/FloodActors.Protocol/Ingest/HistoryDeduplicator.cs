@@ -56,7 +56,7 @@ internal sealed class HistoryDeduplicator(
         // message that is not cold, until this run may have evicted the newest restored ids.
         if (!entry.Age.IsCold && log.End - _restoredEnd <= settings.SeenMaxCount / 2) return false;
         if (summary.Numbers.Contains(entry.Author.Incarnation, entry.Number)) return true;
-        // A number does not identify a value that several origins can append, and early releases stored no numbers.
+        // A number does not identify a value that several origins can append, and earlier builds stored no numbers.
         // Such a message is certain to be new only if it follows what this node had synced.
         return entry.Age.IsCold && from.History.SyncedNumbers is { } synced
             && entry.Number <= synced.GetValueOrDefault(entry.Author.Incarnation)

@@ -18,7 +18,7 @@ internal sealed class StoreCopyTracker(PeerList peers, FloodLog log, SharedNodeC
     private bool _hasCopy;
 
     /// <summary>Raised when a peer has sent a whole log.</summary>
-    public event Action<Peer>? Completed;
+    public event Action? Completed;
 
     /// <summary>True until a run with this store has copied a log and completed its initial sync.</summary>
     public bool IsNewStore { get; private set; } = true;
@@ -62,12 +62,11 @@ internal sealed class StoreCopyTracker(PeerList peers, FloodLog log, SharedNodeC
     public void OnHistorySent(Peer peer)
     {
         if (peer.LogId == 0) return;
-        // A peer that has not caught up may still be copying, and has then sent only the beginning of the log. An
-        // earlier release never copies a long log, so a long log from such a peer is whole.
-        var isWhole = peer.InitialSync.HadPeerCaughtUp || (!peer.CopiesWholeLog && !peer.History.HasShortLog);
+        // A peer that has not caught up may still be copying, and has then sent only the beginning of the log.
+        var isWhole = peer.InitialSync.HadPeerCaughtUp;
         // Even a partial log ends the copy from Source, or two new stores would wait for each other.
         if (isWhole || peer.LogId == Source?.LogId) (Source, _hasCopy) = (null, true);
-        if (isWhole) Completed?.Invoke(peer);
+        if (isWhole) Completed?.Invoke();
     }
 
     /// <summary>True if a link's next message must wait for older messages from another store.</summary>

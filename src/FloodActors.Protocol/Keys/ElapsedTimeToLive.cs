@@ -5,10 +5,6 @@ namespace FloodActors.Keys;
 /// <summary>
 /// How much of a value's TTL had elapsed when the previous node sent it. The age is a field of the
 /// <see cref="MessageHeader"/>.
-/// <para>
-/// Older releases forward and store the field without updating it. The age is then too low, so the value may expire
-/// late but never early.
-/// </para>
 /// </summary>
 /// <param name="Ms">The elapsed time in milliseconds.</param>
 /// <param name="IsEstimate">True if the age includes a node's downtime, which only the wall clock can measure.</param>

@@ -1,14 +1,16 @@
 namespace FloodActors.Keys;
 
 /// <summary>
-/// Defines the tombstones that replace a value with a TTL. Every node derives the same tombstone from the value, and
-/// nodes without TTL support treat it as an ordinary tombstone. Its header keeps the TTL.
+/// Defines the tombstones that replace a value with a TTL. Every node derives the same tombstone from the value. Its
+/// header keeps the TTL.
 /// </summary>
 /// <remarks><para>A <b>final</b> tombstone is one version above the value, and below any real write with that version.
 /// It removes the value on every node.</para>
 /// <para>A <b>provisional</b> tombstone replaces a value whose deadline was only estimated with the wall clock. It has
 /// the value's version and the author's incarnation plus one. A node on which the value still has time to live refutes
-/// it; see <see cref="ValueReissues"/>.</para></remarks>
+/// it; see <see cref="ValueReissues"/>.</para>
+/// <para>Stores of earlier builds can hold provisional tombstones in a <b>legacy</b> form, which has the value's
+/// version and a shortened author. It loses against the value, so it supersedes only older values.</para></remarks>
 internal static class ExpiryTombstones
 {
     /// <summary>
@@ -19,12 +21,6 @@ internal static class ExpiryTombstones
 
     /// <summary>Derives the author of a value's provisional tombstone.</summary>
     public static Origin ProvisionalAuthorOf(Origin author) => author with { Incarnation = author.Incarnation + 1 };
-
-    /// <summary>
-    /// Derives the author of a provisional tombstone in its <b>legacy</b> form, which is exchanged with peers that
-    /// cannot reissue values. This form loses against the value, so it supersedes only older values.
-    /// </summary>
-    public static Origin LegacyAuthorOf(Origin author) => author with { Incarnation = LegacyIncarnationOf(author) };
 
     /// <summary>
     /// Returns true if the header belongs to a tombstone that was created because a value's TTL expired.
@@ -46,9 +42,7 @@ internal static class ExpiryTombstones
 
     /// <summary>Returns true if the version and author identify this value's legacy tombstone.</summary>
     public static bool IsLegacyOf(KeyEntry value, long version, Origin author) =>
-        version == value.Version && author.Incarnation == LegacyIncarnationOf(value.Message.Author);
+        version == value.Version && author.Incarnation == ((value.Message.Author.Incarnation >> 32) & ~1UL);
 
     private static ulong FinalIncarnationOf(Origin author) => (author.Incarnation >> 32) | 1;
-
-    private static ulong LegacyIncarnationOf(Origin author) => (author.Incarnation >> 32) & ~1UL;
 }

@@ -13,14 +13,11 @@ internal sealed partial class KeyMap
 
     private readonly KeyExpiryQueue _expiries = new();
 
-    /// <summary>False only when simulating nodes without TTL support.</summary>
-    public bool ExpiresValues { get; set; } = true;
-
     /// <summary>Called with the tombstone of each value that this node expires. Used by the simulator.</summary>
     public Action<FloodMessage>? Expired { get; set; }
 
     /// <inheritdoc cref="KeyExpiryQueue.NextAt"/>
-    public long NextExpiryAt => ExpiresValues ? _expiries.NextAt : long.MaxValue;
+    public long NextExpiryAt => _expiries.NextAt;
 
     /// <summary>Expires a value immediately if it is still the key's current value. Returns true on success.</summary>
     public bool Expire(string topic, string key, in MessageId value) =>
@@ -37,9 +34,6 @@ internal sealed partial class KeyMap
             ? (entry.Version, ExpiryTombstones.ProvisionalAuthorOf(entry.Message.Author))
             : (entry.Version + 1, ExpiryTombstones.FinalAuthorOf(entry.Message.Author));
         if (version >= MessageHeader.MaxVersion) return null;
-        // A peer that cannot reissue values assumes that this node still has the value. It sends its values again when
-        // it reconnects and sees that the number of lost values has changed.
-        if (entry.HasEstimatedAge) CountLost();
         entry.HasEstimatedAge = false;
         var tombstone = Message(
             PayloadKind.Bytes, default, author, bringsOrigin: false, from: null, hops: 0, at,
@@ -54,47 +48,22 @@ internal sealed partial class KeyMap
     /// record is then either a premature provisional tombstone, or another node's reissue of the same value.
     /// </summary>
     public bool NeedsReissue(KeyEntry entry, in ReceivedRecord newer, long now) =>
-        ExpiresValues && ValueReissues.IsSameWrite(entry.Message.Id, IdOf(newer))
+        ValueReissues.IsSameWrite(entry.Message.Id, IdOf(newer))
             && _expiries.RemainingMs(entry, now) is { } remaining
             && (!IsRemoval(newer) || !entry.HasEstimatedAge || remaining >= MinRemainingToRefuteMs);
 
     /// <summary>
     /// Reissues the entry's value in response to a record for which <see cref="NeedsReissue"/> is true. The value keeps
-    /// its deadline and its source. Returns false if the key quota has no room for the longer header.
+    /// its deadline and its source. Returns false if the key quota refuses the value.
     /// </summary>
     public bool TryReissue(KeyEntry entry, in ReceivedRecord newer)
     {
         var (value, setAt, rewrites) = (entry.Message, entry.SetAt, entry.Rewrites);
         var author = value.Author with { Incarnation = newer.Author.Incarnation };
-        var reissued = value.WithAuthor(
-            IsRemoval(newer) ? ValueReissues.AuthorAfter(author) : author,
-            ValueReissues.HeaderFor(value.Header, value.Id));
+        var reissued = value.WithAuthor(IsRemoval(newer) ? ValueReissues.AuthorAfter(author) : author);
         if (_table.Store(entry, reissued, entry.Version) is null) return false;
         (entry.SetAt, entry.Rewrites) = (setAt, rewrites);
         return true;
-    }
-
-    /// <summary>
-    /// Maps a value from a peer that cannot reissue values, and so knows only the id of the first write, to this node's
-    /// id for that write. Returns null if no mapping applies.
-    /// <para>
-    /// If this node has a reissue of the value, the result has the reissue's id. If this node has a provisional
-    /// tombstone that the value proves premature, the result is the reissue that the peer could not make.
-    /// </para>
-    /// </summary>
-    /// <param name="value">The received value, which is older than the entry.</param>
-    /// <param name="entry">The key's entry.</param>
-    public static ReceivedRecord? FromLegacy(in ReceivedRecord value, KeyEntry entry)
-    {
-        if (IsRemoval(value) || !ValueReissues.IsSameWrite(IdOf(value), entry.Message.Id)) return null;
-        if (!entry.IsRemoved) return value with { Author = entry.Message.Author };
-        var header = value.Header.Span;
-        if (MessageHeader.LifetimeOf(header) - ElapsedTimeToLive.Of(header).Ms < MinRemainingToRefuteMs) return null;
-        return value with
-        {
-            Author = ValueReissues.AuthorAfter(entry.Message.Author),
-            Header = ValueReissues.HeaderFor(header, IdOf(value)),
-        };
     }
 
     /// <summary>
@@ -104,7 +73,7 @@ internal sealed partial class KeyMap
     public FloodMessage ToSend(KeyEntry entry, long now)
     {
         var message = entry.Message;
-        if (!ExpiresValues || _expiries.RemainingMs(entry, now) is not { } remaining) return message;
+        if (_expiries.RemainingMs(entry, now) is not { } remaining) return message;
         var elapsed = MessageHeader.LifetimeOf(message.Header) - remaining;
         var received = ElapsedTimeToLive.Of(message.Header);
         if (received.IsEstimate == entry.HasEstimatedAge && elapsed - received.Ms is 0 or 1) return message;
@@ -128,7 +97,7 @@ internal sealed partial class KeyMap
     /// <returns>True if the local value should be sent to the peer, to correct the peer's estimate.</returns>
     public bool ReconcileAge(KeyEntry entry, in ReceivedRecord received, long now)
     {
-        if (!ExpiresValues || _expiries.RemainingMs(entry, now) is not { } remaining) return false;
+        if (_expiries.RemainingMs(entry, now) is not { } remaining) return false;
         var version = MessageHeader.VersionOf(received.Header.Span, out _);
         if (!entry.HasVersion(version, received.Author.Incarnation))
             return ExpiryTombstones.IsLegacyOf(entry, version, received.Author) && remaining >= MinRemainingToRefuteMs;

@@ -108,9 +108,6 @@ internal sealed partial class KeyMap(
     /// <inheritdoc cref="KeyTable.Watermarks"/>
     public KeyVersionWatermarks Watermarks => _table.Watermarks;
 
-    /// <summary>False only when simulating nodes that keep no record of evicted tombstones.</summary>
-    public bool RecordsEvictedTombstones { get; set; } = true;
-
     /// <summary>The number of evicted tombstones that were reconstructed for peers.</summary>
     public long ReconstructedTombstones { get; private set; }
 
@@ -118,10 +115,7 @@ internal sealed partial class KeyMap(
     public long TombstonesDroppedUpTo => _table.Evicted.DroppedUpTo;
 
     /// <inheritdoc cref="KeyTable.OnPeerDroppedTombstones"/>
-    public void OnPeerDroppedTombstones(long version)
-    {
-        if (RecordsEvictedTombstones) _table.OnPeerDroppedTombstones(version);
-    }
+    public void OnPeerDroppedTombstones(long version) => _table.OnPeerDroppedTombstones(version);
 
     /// <summary>
     /// Returns true if a value loaded from the store may have been deleted while this node was offline. That is
@@ -217,7 +211,7 @@ internal sealed partial class KeyMap(
         present = _table.Find(value.Header.Span);
         if (present is not null && !isNewer(version, author, present))
             return present.HasVersion(version, author) ? KeyComparison.Same : KeyComparison.Older;
-        if (present is null && !removes && RecordsEvictedTombstones
+        if (present is null && !removes
             && _table.FindSupersedingTombstone(value.Header.Span, version, author) is { } tombstone)
         {
             present = ReconstructTombstone(tombstone, value, at);
@@ -245,8 +239,8 @@ internal sealed partial class KeyMap(
         if (present?.SetAt is { } since)
         {
             // Do not rewrite the local value in response to its own expiry tombstone, which can look like a write from
-            // before this node restarted. The second check covers older releases, which omit the TTL when they
-            // reconstruct a tombstone.
+            // before this node restarted. The second check covers tombstones in the stores of earlier builds, which
+            // omitted the TTL when they reconstructed one.
             var isExpiry = ExpiryTombstones.IsExpiry(value.Header.Span)
                 || ExpiryTombstones.IsFinalOf(present, version, value.Author);
             if (!isExpiry && TryRewrite(present, value.Author, version, at))

@@ -137,9 +137,7 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
         _messages.Keys.Count(entry => entry.Change > change && !entry.IsRestored);
 
     /// <summary>Describes a message that needs an operator, or returns null.</summary>
-    /// <param name="wallTicks">The current time.</param>
-    /// <param name="earlierPeer">A linked peer whose release does not forward the schedule, or null.</param>
-    public string? DescribeProblem(long wallTicks, string? earlierPeer = null)
+    public string? DescribeProblem(long wallTicks)
     {
         if (_retries.FirstOrDefault(message => message.Error is not null) is { } rejected)
             return $"the scheduled message {NameOf(rejected)} is rejected: {rejected.Error}";
@@ -147,9 +145,7 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
             return $"the scheduled message {unconfirmed}";
         if (_waiting.Min is { } next && wallTicks - next.OverdueFromTicks >= OverdueThreshold.Ticks)
             return $"the scheduled message {NameOf(next)} has been due since {next.DueAt:u}; " + (
-                earlierPeer is not null
-                    ? $"upgrade the peer {earlierPeer}, whose release does not forward it to the scheduler's node"
-                : topics.WhyNotStored(next.Topic) is { } why
+                topics.WhyNotStored(next.Topic) is { } why
                     ? $"the scheduler keeps a published message until a second node has stored it, and here {why}"
                 : "check the log and the clock of the node that runs the scheduler");
         return _unreadable.Count == 0 ? null

@@ -1,5 +1,3 @@
-using System.Buffers.Binary;
-
 namespace FloodActors.Keys;
 
 /// <summary>
@@ -28,32 +26,4 @@ internal static class ValueReissues
     /// </summary>
     public static bool IsSameWrite(in MessageId value, in MessageId later) =>
         later.Low == value.Low && later.High - value.High < MaxIncarnationSteps;
-
-    /// <summary>Returns the header for the reissue of a value. It records which incarnation wrote the value.</summary>
-    public static byte[] HeaderFor(ReadOnlySpan<byte> header, in MessageId value)
-    {
-        Span<byte> field = stackalloc byte[sizeof(ulong)];
-        BinaryPrimitives.WriteUInt64BigEndian(field, OriginalIncarnationOf(header, value));
-        return MessageHeader.With(header, MessageHeader.OriginalAuthorTag, field);
-    }
-
-    /// <summary>
-    /// Translates a value or tombstone for a peer that has TTL support but cannot reissue values. A provisional
-    /// tombstone would remove that peer's copy, so it takes its legacy form. A reissued value would look like a new
-    /// write and restart the TTL, so it takes its original id.
-    /// </summary>
-    public static FloodMessage ToLegacy(FloodMessage message)
-    {
-        if (ExpiryTombstones.IsProvisional(message))
-            return message.WithAuthor(ExpiryTombstones.LegacyAuthorOf(message.Author), message.Header);
-        var original = OriginalIncarnationOf(message.Header, message.Id);
-        return original == message.Id.High
-            ? message : message.WithAuthor(message.Author with { Incarnation = original }, message.Header);
-    }
-
-    private static ulong OriginalIncarnationOf(ReadOnlySpan<byte> header, in MessageId value) =>
-        MessageHeader.Field(header, MessageHeader.OriginalAuthorTag) is { Length: sizeof(ulong) } field
-            && BinaryPrimitives.ReadUInt64BigEndian(field) is var original
-            && IsSameWrite(new MessageId(original, value.Low), value)
-            ? original : value.High;
 }

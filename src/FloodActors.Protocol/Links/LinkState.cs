@@ -79,7 +79,7 @@ internal sealed class LinkState : IDisposable
     public TransportEnvelopeOverhead Envelope { get; set; }
 
     /// <summary>The protocol version and features that both ends support. The link uses only these.</summary>
-    public ProtocolCapabilities Capabilities { get; private set; } = ProtocolCapabilities.Version4;
+    public ProtocolCapabilities Capabilities { get; private set; } = ProtocolCapabilities.None;
 
     public bool IsUp => _phase == LinkLifecyclePhase.Up;
 
@@ -170,11 +170,7 @@ internal sealed class LinkState : IDisposable
         _phase = LinkLifecyclePhase.Ended;
         Release();
         if (notifyPeer && PeerSession != 0)
-        {
-            var wireCause = Capabilities.ToWireCause(cause);
-            _output.Send(
-                refuse ? new Refused(PeerSession, wireCause, reason) : new Bye(PeerSession, wireCause, reason));
-        }
+            _output.Send(refuse ? new Refused(PeerSession, cause, reason) : new Bye(PeerSession, cause, reason));
         _output.Ended(cause, reason);
     }
 

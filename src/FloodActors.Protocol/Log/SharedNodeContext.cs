@@ -27,12 +27,6 @@ internal sealed class SharedNodeContext
 
     public NodeCounters Counters { get; } = new();
 
-    /// <summary>The number of messages that were sent to an earlier release with only part of their baggage.</summary>
-    public long BaggageShortened { get; set; }
-
-    /// <summary>The first peer that could not take a message because of its headers, or null.</summary>
-    public string? LargeHeadersRefusedBy { get; set; }
-
     public NodeEventRingBuffer Events { get; }
 
     /// <summary>The node's driver, or null if the state belongs to no node.</summary>

@@ -147,6 +147,14 @@ internal sealed class LinkAdmissionPolicy(
                 $"{self.NodeName} belongs to the flood '{self.Label}', and {peer.NodeName} to the flood "
                 + $"'{peer.Label}' (flood.label)");
         }
+        if (peer.IsTooOld)
+        {
+            // Both nodes log this text. Every build knows the cause, and reads up to 256 characters of the text.
+            return LinkAdmissionDecision.Reject(
+                LinkEnd.Version,
+                $"the FloodActors version of {peer.NodeName} is too old for this link: first upgrade that node to the "
+                + $"build {ProtocolCapabilities.UpgradeBuild}, or replace it");
+        }
         if (peer.IdMode != self.IdMode)
         {
             return LinkAdmissionDecision.Reject(

@@ -225,11 +225,8 @@ internal sealed class LinkLifecycle(
         FloodAddress.TryParse(sender.Path, node.Address.Path, out var path)
         && (path.Equals(address) || address.Equals(path.Parent));
 
-    private void Refuse(Hello hello, IHandshakeInitiator sender, LinkCloseReason objection)
-    {
-        var cause = node.Self.Capabilities.SharedWith(hello.Node.Capabilities).ToWireCause(objection.Cause);
-        sender.Refuse(new Refused(hello.Session, cause, objection.Reason));
-    }
+    private static void Refuse(Hello hello, IHandshakeInitiator sender, LinkCloseReason objection) =>
+        sender.Refuse(new Refused(hello.Session, objection.Cause, objection.Reason));
 
     private void TryOpen(Link link)
     {

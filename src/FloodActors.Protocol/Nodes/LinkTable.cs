@@ -75,7 +75,7 @@ internal sealed class LinkTable(
             Self = setup.Self with
             {
                 DroppedEcho = hello.Node.Dropped,
-                // An earlier node recognises only the form of the hash that it has sent.
+                // A node that is no replica recognises only the form of the hash that it has sent.
                 SeedsHash = setup.Self.HasSeedsOf(hello.Node) ? hello.Node.SeedsHash : setup.Self.SeedsHash,
             },
         };

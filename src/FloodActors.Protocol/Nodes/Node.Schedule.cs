@@ -8,14 +8,14 @@ internal sealed partial class Node
     /// <summary>How long a frozen peer can delay a change of the schedule, or a batch of due messages.</summary>
     private static readonly TimeSpan ScheduleCopyTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>This node's store, and that of one peer if a linked store keeps the schedule.</summary>
-    public DurabilityLevel ScheduleDurability => DurabilityLevel.OnPeers(Expected.PeerStores.IsScheduleCopied ? 1 : 0)
-        with { Timeout = ScheduleCopyTimeout, EndsWhenRefused = true };
+    /// <summary>This node's store, and that of one peer if a store is linked.</summary>
+    public DurabilityLevel ScheduleDurability =>
+        DurabilityLevel.OnPeers(Expected.PeerStores.State == PeerStoreState.Linked ? 1 : 0)
+            with { Timeout = ScheduleCopyTimeout, EndsWhenRefused = true };
 
     /// <summary>
     /// The durability level for appending a job that is to run immediately: this node's store, and one peer's store if
-    /// a peer with a store is linked. Such a job is an ordinary message and not a scheduled one. Unlike with
-    /// <see cref="ScheduleDurability"/>, the peer therefore need not support scheduled messages.
+    /// a peer with a store is linked. Such a job is an ordinary message and not a scheduled one.
     /// </summary>
     public static DurabilityLevel JobDurability => DurabilityLevel.OnPeers(1)
         with { Timeout = ScheduleCopyTimeout, EndsWhenRefused = true, NeedsLinkedStore = true };

@@ -76,7 +76,6 @@ internal sealed partial class Node
     {
         if (!Begin(at, answer) || !GracefulLeave.Begin(answer)) return;
         Expected.Directory?.Leave();
-        ScheduleMonitor.WarnIfOnlyEarlierStoresRemain();
         RunPendingWork();
         _context.Links.RequestAcks();
         ContinueLeaving();

@@ -29,9 +29,6 @@ internal sealed record NodeCreationParameters(
     /// <summary>The memory from which the links' windows may grow, or null if they keep their size.</summary>
     public FlowControlMemoryBudget? WindowBudget { get; init; }
 
-    /// <summary>The protocol capabilities. Tests and simulations override them to imitate other releases.</summary>
-    public ProtocolCapabilities Capabilities { get; init; } = ProtocolCapabilities.Own;
-
     /// <summary>The state loaded from the store, or null without a store.</summary>
     public RecoveredState? Stored { get; init; }
 
@@ -49,7 +46,7 @@ internal sealed record NodeCreationParameters(
         MaxFrame = Math.Max(FloodSettings.MinFrameBytes, Math.Min(Settings.MaxFrame, TransportFrame)),
         MaxMessageSize = Settings.MaxMessageSize,
         PeerTimeoutMs = (int)Settings.PeerTimeoutMs,
-        Capabilities = Capabilities,
+        Capabilities = ProtocolCapabilities.Own,
         Label = Settings.Label,
         SeedsHash = HashOf(Settings.Seeds.Select(Qualify)),
         UnqualifiedSeedsHash = HashOf(Settings.Seeds),

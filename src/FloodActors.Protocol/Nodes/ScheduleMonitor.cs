@@ -8,7 +8,7 @@ internal sealed record ScheduleGauges(int Waiting, double Usage, TimeSpan Overdu
 /// <summary>Reports the state of the schedule to the metrics, the health check and the log.</summary>
 internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores)
 {
-    /// <summary>How long a store that keeps the schedule may take to restart before its absence is a problem.</summary>
+    /// <summary>How long another store may take to restart before its absence is a problem.</summary>
     internal const long RestartGraceMs = 60_000;
 
     private bool _hasLoggedUnconfirmed;
@@ -18,17 +18,12 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
 
     private bool MayBeRestarting => node.At.Now - stores.LastScheduleCopy.EndedAt < RestartGraceMs;
 
-    /// <summary>A linked node whose release neither keeps nor forwards the schedule, preferably with a store.</summary>
-    private string? EarlierPeer => node.State.Peers
-        .Where(static peer => peer is { Connected: true, IsStream: false, KeepsSchedule: false })
-        .OrderBy(static peer => peer.LogId == 0).FirstOrDefault()?.Id;
-
     /// <summary>Returns null on a node that has no store and has received no schedule. May scan the schedule.</summary>
     public ScheduleGauges? Measure() => !node.State.StoredLog.HasStore && !Schedule.IsUsed ? null
         : new(Schedule.Messages.Count, Schedule.Usage, Schedule.OverdueBy(node.At.WallTicks), CountUnreplicated());
 
     /// <summary>Describes a rejected, unconfirmed, overdue or damaged message, or returns null.</summary>
-    public string? DescribeMessageProblem(long wallTicks) => Schedule.DescribeProblem(wallTicks, EarlierPeer);
+    public string? DescribeMessageProblem(long wallTicks) => Schedule.DescribeProblem(wallTicks);
 
     /// <summary>Describes a nearly full or unreplicated schedule. Both are reported during a pause too.</summary>
     public List<string> DescribeStorageProblems()
@@ -41,11 +36,9 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
                 + "messages closer to their due time");
         if (MayBeRestarting || !node.State.CatchUp.HasCaughtUp || CountUnreplicated() is not (> 0 and var count))
             return problems;
-        var remedy = stores.State == PeerStoreState.Linked
-            ? $"the peer {EarlierPeer} has been upgraded to a release that keeps them" : "another store is linked";
         problems.Add(
             $"no other store has {count} scheduled {(count == 1 ? "message" : "messages")}: keep this node's store "
-            + $"until {remedy}");
+            + "until another store is linked");
         return problems;
     }
 
@@ -69,25 +62,10 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
         _hasLoggedUnconfirmed &= Schedule.HasRetries;
     }
 
-    /// <summary>Warns a leaving node that its store may hold the only copy of the schedule.</summary>
-    public void WarnIfOnlyEarlierStoresRemain()
-    {
-        if (Schedule.Messages.Count is > 0 and var count
-            && stores is { State: PeerStoreState.Linked, IsScheduleCopied: false })
-            node.Driver.LogWarning(
-                $"No linked store has the scheduled messages ({count}), because those nodes run an earlier release. "
-                + "Keep this node's store, or the messages may be lost");
-    }
-
     /// <summary>
     /// Counts the messages that no other store has, although other stores exist. A store that is expected back still
     /// has what it had acknowledged.
     /// </summary>
-    private int CountUnreplicated() => stores.State switch
-    {
-        PeerStoreState.None => 0,
-        _ when stores.IsScheduleCopied => 0,
-        PeerStoreState.Linked when !MayBeRestarting => Schedule.Messages.Count,
-        _ => Schedule.CountAddedAfter(stores.LastScheduleCopy.KeyChange),
-    };
+    private int CountUnreplicated() => stores.State == PeerStoreState.Unreachable
+        ? Schedule.CountAddedAfter(stores.LastScheduleCopy.KeyChange) : 0;
 }

@@ -53,12 +53,6 @@ internal sealed class PeerHistoryState
     public long LogEndAtStart { get; set; }
 
     /// <summary>
-    /// For an earlier release, which does not mark cold messages: its messages count as cold until the local log has
-    /// reached this position.
-    /// </summary>
-    public long ColdUntil { get; set; }
-
-    /// <summary>
     /// For each origin, the number up to which this node had synced with a store before the link came up. Null if the
     /// node could not have forgotten any id by then.
     /// </summary>

@@ -35,9 +35,7 @@ internal sealed class SkippedMessageCounts
     /// <summary>How many of the messages in <see cref="ToReport"/> are from before the peer first connected.</summary>
     public long HistoryToReport { get; private set; }
 
-    /// <summary>
-    /// The end of the log when the peer last missed a message. The peer may lack messages before this position.
-    /// </summary>
+    /// <summary>The end of the log when the peer last missed a message.</summary>
     public long GapsBefore { get; private set; }
 
     /// <summary>
@@ -57,9 +55,6 @@ internal sealed class SkippedMessageCounts
     /// before.
     /// </summary>
     public void SetHistoryEnd(long historyEnd) => _historyEnd = historyEnd;
-
-    /// <summary>Sets <see cref="GapsBefore"/> when the peer resumes from a position.</summary>
-    public void SetGapsBefore(long position) => GapsBefore = position;
 
     /// <summary>
     /// Counts messages that the peer will not be sent. Returns true if they are from before the peer first connected.

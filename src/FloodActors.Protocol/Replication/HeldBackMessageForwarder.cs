@@ -78,7 +78,7 @@ internal sealed class HeldBackMessageForwarder(
         // have data in flight.
         return !orderer.IsPaused && message.Copy.Carrier != peer && settings.Validator is null
             && !message.Copy.HaveEarly.Contains(peer.Slot) && !message.Announced.Holders.Contains(peer.Slot)
-            && peer.AcceptsSize(entry.Body.Length, entry.Header.Span) && routes.IsEager(peer, entry.Author.Incarnation);
+            && entry.Body.Length <= peer.MaxMessageSize && routes.IsEager(peer, entry.Author.Incarnation);
     }
 
     private FloodMessage MessageOf(in MessageAwaitingPredecessors copy)

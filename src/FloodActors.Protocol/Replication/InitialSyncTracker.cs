@@ -132,7 +132,7 @@ internal sealed class InitialSyncTracker(
         shared.Events.Raise(new PeerCaughtUp(peer.Id), log.End);
     }
 
-    /// <summary>Completes the sync by timeout for peers that do not support the <c>CaughtUp</c> record.</summary>
+    /// <summary>Completes the sync by timeout for streams and probes, which send no <c>CaughtUp</c> record.</summary>
     public void Tick()
     {
         var now = shared.Now;

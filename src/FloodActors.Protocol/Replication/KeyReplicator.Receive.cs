@@ -23,9 +23,6 @@ internal sealed partial class KeyReplicator
         var comparison = _keys.Compare(value, at, out var entry);
         switch (comparison)
         {
-            case KeyComparison.Older when CannotReissue(from) && KeyMap.FromLegacy(value, entry!) is { } translated:
-                Receive(from, translated, at);
-                return;
             case KeyComparison.Same or KeyComparison.Older:
                 counters.KeysStale++;
                 if (comparison == KeyComparison.Same) Router.OnDuplicate(from, entry!, value.Hops);

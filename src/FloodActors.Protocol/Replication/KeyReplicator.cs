@@ -191,19 +191,11 @@ internal sealed partial class KeyReplicator
     private void Send(OutboundBatchBuilder builder, KeyEntry entry)
     {
         if (!builder.CheckSendable(entry.Message)) return;
-        var message = _keys.ToSend(entry, _shared.Now);
-        builder.Add(new LinkRecord(CannotReissue(builder.Peer) ? ValueReissues.ToLegacy(message) : message));
+        builder.Add(new LinkRecord(_keys.ToSend(entry, _shared.Now)));
         builder.Peer.Cursor.InFlight.Add(entry);
         _shared.Counters.KeysForwarded++;
         _shared.Counters.ForwardedBytes += entry.Message.Encoded.Length;
     }
-
-    /// <summary>
-    /// Returns true if the peer has TTL support but cannot reissue values. The <c>KeyIds</c> feature indicates TTL
-    /// support, because both came in the same release.
-    /// </summary>
-    private static bool CannotReissue(Peer peer) =>
-        peer.Capabilities.Has(LinkFeatures.KeyIds) && !peer.Capabilities.Has(LinkFeatures.Reissues);
 
     /// <summary>
     /// Marks a value restored from the store as still current, because a peer has it too. The value was withheld from

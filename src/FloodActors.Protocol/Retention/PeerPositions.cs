@@ -32,7 +32,7 @@ internal readonly record struct PeerPosition(ulong Incarnation, long Position, l
 ///   peers   for each: id (string), then incarnation, position and missed count (8 bytes each)
 /// </code>
 /// An entry whose position is -1 precedes the peers. Its id holds the subscriber positions of its incarnation, in
-/// Base64. Earlier releases take it for a peer that never returns.
+/// Base64.
 /// </remarks>
 internal sealed class PeerPositions(
     FloodSettings settings, FloodLog log, PeerList peers, CatchUpWindow window, SharedNodeContext shared)

@@ -36,8 +36,8 @@ internal sealed partial class BroadcastTrees
     }
 
     /// <summary>
-    /// True if the peer's keyed values must not affect the broadcast trees. A distant peer on an earlier release sends
-    /// every keyed value even after a prune. Its values would keep undoing the tree that log messages have built.
+    /// True if the peer's keyed values must not affect the broadcast trees. A probe sends every keyed value even after
+    /// a prune. If it counts as distant, its values would keep undoing the tree that log messages have built.
     /// </summary>
     public static bool IgnoresRoutesForValues(Peer peer) =>
         peer.Rtt.IsFar && !peer.Capabilities.Has(LinkFeatures.KeyIds);

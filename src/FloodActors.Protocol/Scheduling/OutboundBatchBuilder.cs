@@ -64,7 +64,6 @@ internal sealed class OutboundBatchBuilder(FloodLog log, StoredLog storedLog, Sh
     /// <summary>Adds a log message, as opposed to a keyed value, to the batch and counts it as forwarded.</summary>
     public void AddMessage(FloodMessage message, RecordType type = RecordType.Message)
     {
-        if (Peer.LacksHeaderExtensions) message = WithoutLargeBaggage(message);
         if (Peer.CopiesWholeLog) AddAgeOf(message);
         Add(new LinkRecord(message, type) { AgeMs = shared.AgeOf(message.PublishedAtMs) });
         shared.Counters.Forwarded++;
@@ -96,15 +95,6 @@ internal sealed class OutboundBatchBuilder(FloodLog log, StoredLog storedLog, Sh
         Add(new LinkRecord(RecordType.Age, null, body));
     }
 
-    /// <summary>Removes the header's extension. The remaining fields have the baggage members that fit.</summary>
-    private FloodMessage WithoutLargeBaggage(FloodMessage message)
-    {
-        var length = MessageHeader.BaseLength(message.Header);
-        if (length == 0 || length == message.Header!.Length) return message;
-        shared.BaggageShortened++;
-        return message.WithHeader(message.Header[..length]);
-    }
-
     private void ReportUnsendable(FloodMessage message)
     {
         var isWrongKind = !Peer.AcceptsKind(message);
@@ -112,16 +102,13 @@ internal sealed class OutboundBatchBuilder(FloodLog log, StoredLog storedLog, Sh
         else shared.Counters.TooLargeForPeer++;
         Peer.SkipCounts.CountUnsendable();
         Peer.Gaps.OnSkipped();
-        if (!Peer.AcceptsSize(0, message.Header)) shared.LargeHeadersRefusedBy ??= Peer.Id;
         var reason = isWrongKind switch
         {
             true when message.HasTopic =>
                 "it belongs to a topic, and the peer's stream carries only values without a topic",
             true => $"its payload is of kind {message.Kind}, which the peer's stream does not carry",
-            _ when message.Encoded.Length > Peer.MaxMessageSize =>
+            false =>
                 $"its {message.Encoded.Length} bytes exceed the peer's flood.max-message-size of {Peer.MaxMessageSize}",
-            _ => $"its topic name and headers exceed the {MessageHeader.MaxTopicAndHeadersBytes} bytes that the peer's "
-                + "release accepts: upgrade the peer",
         };
         shared.Events.Raise(
             new MessageNotSent(Peer.Id, message.Id, reason)

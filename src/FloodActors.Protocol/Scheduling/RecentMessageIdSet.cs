@@ -9,9 +9,6 @@ internal sealed class RecentMessageIdSet
     private readonly HashSet<MessageId> _ids = [];
     private readonly Queue<(MessageId Id, long At)> _inOrder = new();
 
-    /// <summary>The total number of additions.</summary>
-    public long Count { get; private set; }
-
     /// <summary>
     /// When the most recently evicted id was added, in milliseconds of the monotonic clock; null until an id is
     /// evicted.
@@ -20,7 +17,6 @@ internal sealed class RecentMessageIdSet
 
     public void Add(in MessageId id, long now)
     {
-        Count++;
         if (!_ids.Add(id)) return;
         _inOrder.Enqueue((id, now));
         if (_ids.Count <= MaxCount) return;

@@ -4,8 +4,7 @@ namespace FloodActors.Storage;
 
 /// <summary>
 /// The stored form of a dead letter's reason. A line with the innermost exception's message, and the whole exception,
-/// follow the reason in the same text. The store and the replicated records thus need no further field, and earlier
-/// releases show both as the exception.
+/// follow the reason in the same text. The store and the replicated records thus need no further field.
 /// </summary>
 internal static class DeadLetterReason
 {

@@ -20,7 +20,7 @@ internal sealed record DeadLetterSummary(
     public long Rank { get; init; }
 
     /// <summary>
-    /// Orders a group's dead letters of equal rank, as when an earlier release gave a whole store batch one time.
+    /// Orders a group's dead letters of equal rank, as when an earlier build stored a whole batch with one time.
     /// </summary>
     public UInt128 TieBreaker { get; init; }
 

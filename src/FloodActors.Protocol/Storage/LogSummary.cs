@@ -15,8 +15,8 @@ namespace FloodActors.Storage;
 ///   warm      8 bytes and a zero byte: how many messages before the cold end are not cold
 ///   numbers   see MessageNumberSet.WriteTo
 /// </code>
-/// All fields are little-endian. The two with a zero byte are optional: a release without them reads each as an origin
-/// that has no numbers.
+/// All fields are little-endian. The two with a zero byte are optional, and missing from the snapshots of earlier
+/// builds. The zero byte gives each the form of an origin that has no numbers.
 /// </summary>
 internal sealed class LogSummary(int maxOrigins)
 {

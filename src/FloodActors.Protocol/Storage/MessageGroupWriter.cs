@@ -25,8 +25,8 @@ namespace FloodActors.Storage;
 ///     header    varint length and the bytes; only when there is one
 ///     body      varint length and the bytes
 /// </code>
-/// Files from the first release must stay readable, so a new encoding needs a new first byte.
-/// Earlier releases would refuse that, so the messages' numbers are a separate, optional blob:
+/// Stored files must stay readable, so a new encoding needs a new first byte. The messages' numbers are a separate
+/// blob, which the groups of the earliest builds lack:
 /// <code>
 ///   check     8 bytes, big-endian: XXH3 of all that follows, with the records' check as its seed
 ///   each message:
@@ -37,8 +37,7 @@ namespace FloodActors.Storage;
 ///     extension  for each message up to the last such one: varint length and the end of its header
 ///     footer     8 bytes, big-endian: the offset of the first extension (4), and ExtensionsMark (4)
 /// </code>
-/// After a rollback, an earlier release thus reads only headers that its links can carry. A dead letter, which has
-/// no such blob and is not forwarded, has its whole header in the record.
+/// A dead letter has no such blob, and has its whole header in the record.
 /// </summary>
 internal sealed class MessageGroupWriter
 {

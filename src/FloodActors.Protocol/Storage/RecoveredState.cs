@@ -87,7 +87,7 @@ internal sealed record RecoveredState(ulong Log, StoreExtentAndSize State, long 
     /// <summary>The last saved <see cref="WriteBatch.AgeClock"/>, or null.</summary>
     public byte[]? AgeClock { get; init; }
 
-    /// <summary>The store's <see cref="RetentionClock"/>, which dates the messages of an earlier release.</summary>
+    /// <summary>The store's <see cref="RetentionClock"/>, which dates the messages of an earlier build.</summary>
     public byte[]? RetentionClockSnapshot { get; init; }
 
     /// <summary>The last saved <see cref="WriteBatch.SummarySnapshot"/>, or null.</summary>

@@ -185,7 +185,7 @@ internal sealed class RetentionClock
         }
         retentionClock._samples.Reverse();
         // Drop samples beyond the end of the log. They exist if the store was rolled back, or was used by an earlier
-        // release that does not track age.
+        // build that did not track age.
         retentionClock._samples.RemoveAll(sample => sample.Before > end);
         (retentionClock._savedUptime, retentionClock._begin) = (retentionClock._uptime, end);
         retentionClock._savedEnd = retentionClock._samples.LastOrDefault().Before;

@@ -4,7 +4,7 @@ namespace FloodActors.Wire;
 
 /// <summary>
 /// The sender's clocks, in the optional second entry of a <see cref="RecordType.Place"/> record. The entry has both
-/// values as 8-byte big-endian fields, and then eight unused bytes. Earlier releases read only the first entry.
+/// values as 8-byte big-endian fields, and then eight unused bytes.
 /// </summary>
 /// <param name="WallTicks">The wall-clock time, in UTC ticks.</param>
 /// <param name="UptimeMs">How long the sender has been running.</param>

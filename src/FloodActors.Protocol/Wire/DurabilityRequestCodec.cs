@@ -7,11 +7,6 @@ namespace FloodActors.Wire;
 /// number, the count of log messages, and the ids of those messages followed by the ids of keyed values. The response
 /// contains the request number and the ids that are not durable. Numbers are 8 bytes, big-endian.
 /// </summary>
-/// <remarks>
-/// Without <see cref="LinkFeatures.DiskIds"/>, a request is only a number and covers everything sent since the previous
-/// request. The bitwise complement of the number in the response means that some of that data is missing. The response
-/// may also list refused messages.
-/// </remarks>
 internal static class DurabilityRequestCodec
 {
     private const int IdsStart = 2 * sizeof(ulong);
@@ -29,11 +24,6 @@ internal static class DurabilityRequestCodec
     }
 
     /// <summary>
-    /// Encodes a request for the peer to confirm that everything sent since the previous request is on its disk.
-    /// </summary>
-    public static byte[] EncodeRequest(ulong number) => EncodeResponse(number, []);
-
-    /// <summary>
     /// Encodes the response to a durability request, which lists the requested ids that are not on this node's disk.
     /// </summary>
     public static byte[] EncodeResponse(ulong number, IReadOnlyList<MessageId> missing)
@@ -47,11 +37,8 @@ internal static class DurabilityRequestCodec
     /// <summary>Reads the request number, which matches a durability request with its response.</summary>
     public static ulong NumberOf(ReadOnlySpan<byte> body) => BinaryPrimitives.ReadUInt64BigEndian(body);
 
-    /// <summary>
-    /// True if the durability request lists specific message ids, instead of covering everything since the previous
-    /// request.
-    /// </summary>
-    public static bool HasIds(ReadOnlySpan<byte> request) => request.Length >= IdsStart;
+    /// <summary>True if a request has its number and its count.</summary>
+    public static bool IsValidRequest(ReadOnlySpan<byte> request) => request.Length >= IdsStart;
 
     /// <summary>Returns the number of ids in a request.</summary>
     public static int Count(ReadOnlySpan<byte> request) => (request.Length - IdsStart) / MessageId.Size;

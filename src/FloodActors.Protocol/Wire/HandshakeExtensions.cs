@@ -3,8 +3,7 @@ using System.Text;
 
 namespace FloodActors.Wire;
 
-/// <summary>Optional tag-length-value fields at the end of a handshake. Version 4 nodes skip them, and later versions
-/// may add more:
+/// <summary>Optional tag-length-value fields at the end of a handshake. Later versions may add more:
 /// <code>
 ///   field     tag      1 byte: 1 highest version, 2 features, 3 label, 4 log, 5 deleted, 6 removals, 7 seeds
 ///             length   1 byte
@@ -18,7 +17,7 @@ namespace FloodActors.Wire;
 ///   seeds     8 bytes, big-endian: the XxHash64 of flood.seeds, in ordinal order and joined by commas. A replica
 ///             appends a space and its DNS search domain to each seed whose host has no dot or colon
 /// </code>
-/// Fields with their version 4 default are omitted. A reader skips unknown fields and extra bytes at the end of a
+/// Empty fields and the version 4 are omitted. A reader skips unknown fields and extra bytes at the end of a
 /// value. Truncated fields are errors, because both ends must derive the same
 /// <see cref="ProtocolCapabilities"/>.</summary>
 internal static class HandshakeExtensions
@@ -61,7 +60,7 @@ internal static class HandshakeExtensions
     public static NodeHandshakeInfo? Read(ReadOnlySpan<byte> bytes, NodeHandshakeInfo node)
     {
         if (bytes.Length > MaxLength) return null;
-        var (capabilities, label, log, deleted, removals) = (ProtocolCapabilities.Version4, "", 0UL, 0UL, 0UL);
+        var (capabilities, label, log, deleted, removals) = (ProtocolCapabilities.None, "", 0UL, 0UL, 0UL);
         while (!bytes.IsEmpty)
         {
             if (bytes.Length < 2 || bytes.Length < 2 + bytes[1]) return null;

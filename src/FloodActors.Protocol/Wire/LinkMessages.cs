@@ -57,17 +57,21 @@ internal sealed record NodeHandshakeInfo(string NodeName, string Address, ulong 
     public long DroppedEcho { get; init; }
 
     /// <summary>The node's protocol version and features.</summary>
-    public ProtocolCapabilities Capabilities { get; init; } = ProtocolCapabilities.Version4;
+    public ProtocolCapabilities Capabilities { get; init; } = ProtocolCapabilities.None;
+
+    /// <summary>True for a node that lacks a required feature. A probe needs none of them, and has no store.</summary>
+    public bool IsTooOld =>
+        !Capabilities.Has(ProtocolCapabilities.Required) && !(Capabilities == ProtocolCapabilities.Probe && Log == 0);
 
     /// <summary>The node's <c>flood.label</c>, or empty.</summary>
     public string Label { get; init; } = "";
 
-    /// <summary>A hash of the node's <c>flood.seeds</c>, or 0 if it has none or is an earlier release.</summary>
+    /// <summary>A hash of the node's <c>flood.seeds</c>, or 0 if it has none.</summary>
     public ulong SeedsHash { get; init; }
 
     /// <summary>
-    /// The <see cref="SeedsHash"/> without the DNS search domain, as some earlier nodes calculate it. Set only in the
-    /// local node's information, and sent only in place of that hash.
+    /// The <see cref="SeedsHash"/> without the DNS search domain, as a node that is no replica calculates it. Set only
+    /// in the local node's information, and sent only in place of that hash.
     /// </summary>
     public ulong UnqualifiedSeedsHash { get; init; }
 

@@ -36,7 +36,6 @@ internal enum RecordType : byte
     /// <summary>
     /// PRUNE: asks the receiver to send only message ids (lazy push) for the listed publishing nodes, because their
     /// messages arrive over another link first. Each node is identified by its 8-byte incarnation (process id).
-    /// <para>An empty record asks the receiver to pace its publishers; see <c>PauseRequests</c>.</para>
     /// </summary>
     Prune = 20,
 

@@ -1,8 +1,8 @@
 namespace FloodActors.Wire;
 
 /// <summary>
-/// Optional features added after protocol version 4. Each is a bit in the handshake, and is used only if both ends set
-/// it. The values are part of the wire format and must never be reused.
+/// The features of a link. Each is a bit in the handshake, and is used only if both ends set it. The values are part of
+/// the wire format and must never be reused.
 /// </summary>
 [Flags]
 internal enum LinkFeatures : ulong
@@ -75,7 +75,7 @@ internal enum LinkFeatures : ulong
     /// <summary>The node accepts the deadline of an addressed message whose path has a relay.</summary>
     RelayDeadlines = 1 << 28,
 
-    /// <summary>The node keeps scheduled messages. An earlier release would count them as the keys of a map.</summary>
+    /// <summary>The node keeps scheduled messages.</summary>
     Schedule = 1 << 29,
 
     /// <summary>With a store, the node tells other stores which topics it does not store.</summary>
@@ -84,19 +84,29 @@ internal enum LinkFeatures : ulong
 
 /// <summary>
 /// The protocol version and features of a node, or those shared by both ends of a link. All decisions about what may be
-/// sent to a peer go through this type, because a version 4 peer ends the link on any unknown record, flag or cause.
+/// sent to a peer go through this type, because a peer ends the link on any unknown record or flag.
 /// </summary>
 /// <remarks>
-/// To add a feature, give it a bit in <see cref="LinkFeatures"/>, and list any new record or cause in
-/// <see cref="Supports(RecordType)"/> or <see cref="Supports(LinkEnd)"/>. Check <see cref="Has"/> on the peer's cursor
-/// or link before using the feature, and fall back to the version 4 behaviour.
+/// <para>Every node has the <see cref="Required"/> features. The checks of those features serve streams, which have
+/// none, and the test kit's <see cref="Probe"/>.</para>
+/// <para>To add a feature, give it a bit in <see cref="LinkFeatures"/>, and list any new record in
+/// <see cref="Supports"/>. Check <see cref="Has"/> on the peer or its link before using the feature.</para>
 /// </remarks>
 /// <param name="Version">The highest supported version of link messages.</param>
-/// <param name="Features">The supported optional features.</param>
+/// <param name="Features">The supported features.</param>
 internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures Features)
 {
-    /// <summary>The capabilities of a node that advertises none.</summary>
-    public static ProtocolCapabilities Version4 { get; } = new(LinkMessage.Version, LinkFeatures.None);
+    /// <summary>The build to which a node without the <see cref="Required"/> features must be upgraded first.</summary>
+    public const string UpgradeBuild = "7638116e";
+
+    /// <summary>The 23 features of <see cref="UpgradeBuild"/>. Later features must stay optional.</summary>
+    public const LinkFeatures Required = (LinkFeatures)0x7FD1_1DFF;
+
+    /// <summary>The capabilities of a stream, and of a link before its handshake.</summary>
+    public static ProtocolCapabilities None { get; } = new(LinkMessage.Version, LinkFeatures.None);
+
+    /// <summary>The capabilities of the test kit's <c>FloodProbe</c>. No build of a node has had this set.</summary>
+    public static ProtocolCapabilities Probe { get; } = new(LinkMessage.Version, LinkFeatures.HeaderExtensions);
 
     /// <summary>The capabilities of this build.</summary>
     public static ProtocolCapabilities Own { get; } = new(
@@ -131,20 +141,4 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         RecordType.CatchUpRequest => Has(LinkFeatures.CatchUpRequests),
         _ => false,
     };
-
-    /// <summary>
-    /// True if a peer with these capabilities understands this code for why a link is closed or refused.
-    /// </summary>
-    public bool Supports(LinkEnd cause) => cause switch
-    {
-        <= LinkEnd.Rejected => true,
-        LinkEnd.OtherFlood => Has(LinkFeatures.Labels),
-        _ => false,
-    };
-
-    /// <summary>
-    /// Returns the code to send when closing or refusing a link. A code that the peer does not understand is replaced
-    /// by a protocol error; the reason text is unchanged.
-    /// </summary>
-    public LinkEnd ToWireCause(LinkEnd cause) => Supports(cause) ? cause : LinkEnd.ProtocolError;
 }

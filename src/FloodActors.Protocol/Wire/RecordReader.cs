@@ -31,7 +31,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
     /// The protocol features that both ends of the link support. A record that needs any other feature is treated as
     /// malformed.
     /// </summary>
-    public ProtocolCapabilities Capabilities { get; set; } = ProtocolCapabilities.Version4;
+    public ProtocolCapabilities Capabilities { get; set; } = ProtocolCapabilities.None;
 
     /// <summary>The total body length of the record that is only partly received, or 0 if there is none.</summary>
     public int Unfinished => _length;
@@ -189,6 +189,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
             RecordType.Addressed => AddressedRecord.IsValid(entry.Body.Span),
             RecordType.AddressedWithDeadline => AddressedDeadline.IsValidRecord(entry.Body.Span),
             RecordType.KeyDigest => KeyDigestRecord.IsValid(entry.Body.Span),
+            RecordType.Sync => DurabilityRequestCodec.IsValidRequest(entry.Body.Span),
             _ => true,
         };
         return isValid ? null : new RecordDecodeError(LinkEnd.ProtocolError, $"a {entry.Type} record is damaged");
@@ -200,7 +201,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
     {
         length = 0;
         var type = bytes[offset++];
-        if (type is >= (byte)RecordType.Ids and <= (byte)RecordType.Graft || IsLaterControl(type))
+        if (type is >= (byte)RecordType.Ids and <= (byte)RecordType.Graft || IsNegotiatedControl(type))
         {
             entry.Type = (RecordType)type;
             var each = entry.Type switch
@@ -268,9 +269,9 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
     }
 
     /// <summary>
-    /// True if the type is a control record that was added after protocol version 4 and that both ends support.
+    /// True if the type is a control record that needs a feature, and both ends have that feature.
     /// </summary>
-    private bool IsLaterControl(byte type) =>
+    private bool IsNegotiatedControl(byte type) =>
         type > (byte)RecordType.Early && Capabilities.Supports((RecordType)type);
 
     private bool ReadOrigin(ReadOnlySpan<byte> bytes, ref int offset, ref ReceivedRecord entry, out int index)

@@ -12,7 +12,7 @@ namespace FloodActors.Wire;
 /// <param name="Epoch">The incarnation that wrote the message before the position.</param>
 /// <param name="DeduplicationDepth">
 /// How many of the newest messages the sender can still deduplicate if they are announced. The receiver marks older
-/// messages as cold if both nodes have <see cref="LinkFeatures.WholeLog"/>, and otherwise skips them.
+/// messages as cold.
 /// </param>
 internal readonly record struct WireReplicationCheckpoint(long Position, ulong Epoch, long DeduplicationDepth)
 {

@@ -46,7 +46,6 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
             Incarnation = incarnation,
             Salt = salt,
             WindowBudget = new FlowControlMemoryBudget(settings.ReassemblyBytes),
-            Capabilities = world.CapabilitiesAtStart(index),
             Stored = Store?.Open(this),
             TransportFrame =
                 world.Mutation.TransportFrame(world.Options.TransportFrames.GetValueOrDefault(index, int.MaxValue)),
@@ -54,10 +53,7 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
         Node = new Node(setup, this, world.Mutation.Rule, seen);
         Node.State.Events.Observer = e => World.Oracle.Reporting.OnEvent(this, e);
         Node.State.Shared.SurplusObserver = id => World.Oracle.Delivery.OnSurplusHistory(this, id);
-        IsOldRelease = setup.Capabilities != ProtocolCapabilities.Own;
-        Node.State.Keys.ExpiresValues = !IsOldRelease;
         Node.State.Keys.Expired = tombstone => World.Oracle.Expiry.OnExpired(this, tombstone);
-        Node.State.Keys.RecordsEvictedTombstones = !IsOldRelease;
         // Simulated key tables are small, so half of the nodes compare digests for any number of keys.
         if ((salt & 1) == 0) Node.State.KeyReplicator.Reconciler.MinKeysForDigest = 1;
         _tick = () =>
@@ -137,9 +133,6 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
     /// has iterated over.
     /// </summary>
     public long Steps { get; private set; }
-
-    /// <summary>Whether the node simulates an earlier release without TTL support.</summary>
-    public bool IsOldRelease { get; }
 
     /// <summary>Whether the node has ever been frozen or slowed, which exempts it from timeout checks.</summary>
     public bool WasStalled { get; set; }

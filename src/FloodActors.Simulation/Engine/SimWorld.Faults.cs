@@ -7,20 +7,8 @@ internal sealed partial class SimWorld
 {
     private readonly HashSet<(int, int)> _unlinked = [];
     private readonly List<SimMaliciousPeer> _impostors = [];
-    private readonly HashSet<int> _upgraded = []; // nodes that have started once
 
     public bool IsUnlinked(int a, int b) => _unlinked.Contains(Pair(a, b));
-
-    /// <summary>
-    /// The protocol capabilities of a starting node. A node of an earlier release is upgraded when it restarts.
-    /// </summary>
-    public ProtocolCapabilities CapabilitiesAtStart(int node) =>
-        !_upgraded.Add(node) || !Options.OldNodes.Contains(node) ? ProtocolCapabilities.Own
-            : node % 2 == 0 ? ProtocolCapabilities.Version4 : FirstStoreRelease;
-
-    /// <summary>The protocol features of the first library release that could persist messages.</summary>
-    private static ProtocolCapabilities FirstStoreRelease { get; } = new(
-        LinkMessage.Version, LinkFeatures.Labels | LinkFeatures.CaughtUp | LinkFeatures.Disks);
 
     /// <summary>Removes a node that has completed its graceful shutdown.</summary>
     public void Left(SimNode node)

@@ -318,9 +318,6 @@ public sealed record SimulationOptions
     /// </summary>
     internal TimeSpan? GoodFrom { get; init; }
 
-    /// <summary>Nodes that use version 4 of the link protocol without later extensions, until they restart.</summary>
-    internal IReadOnlySet<int> OldNodes { get; init; } = new HashSet<int>();
-
     /// <summary>
     /// The maximum number of messages per second from each publishing node, enforced by <see cref="FloodLimits"/> on
     /// every node; 0 for no limit.

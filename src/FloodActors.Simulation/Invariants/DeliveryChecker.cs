@@ -39,7 +39,6 @@ internal sealed class DeliveryChecker(SimWorld world, Oracle oracle) : Invariant
                     $"{node.Name} delivered message {message.Index} with the author {entry.Author}, which is wrong");
             var orderedBy = record.ObligationsByPeerId[node.Node.State.PeerAt(log.MetadataOf(position).OrderedBy).Id];
             Oracle.CausalOrder.CheckOrder(node, message, orderedBy);
-            Oracle.LossNotices.OnReceived(node, entry.Author.Incarnation, source.Peer, orderedBy.Peer);
             RecordDelivery(node, message, source.Incarnation);
             Oracle.Statistics.RecordDelivered(node, entry, message);
         }

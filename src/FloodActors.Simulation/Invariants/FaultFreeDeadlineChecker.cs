@@ -151,11 +151,9 @@ internal sealed class FaultFreeDeadlineChecker : InvariantCheckerBase
             // which of them the peer has.
             PeerLagged lagged => lagged.Skipped == lagged.History || node.Store?.HasFailed == true,
             SubscriberMissed => node.Store?.HasFailed == true, // likewise for a subscriber that replays the log
-            // A node that starts or restarts gets only the newest messages, so the nodes behind it miss the others. A
-            // node of an earlier release does not tell its peers that its validator caused a gap. LossNoticeChecker
-            // verifies that a message is really missing.
-            MessagesMissed => _hasDroppedHistory || LastLeaveMicros >= 0
-                || (World.Options.RefusesOneIn.Count > 0 && Oracle.LossNotices.IsBehindOldRelease(node)),
+            // A node that starts or restarts gets only the newest messages, so the nodes behind it miss the others.
+            // LossNoticeChecker verifies that a message is really missing.
+            MessagesMissed => _hasDroppedHistory || LastLeaveMicros >= 0,
             MessageRefused refused =>
                 refused.Topic == RefusalCategory.Rejected && World.Options.RefusesOneIn.ContainsKey(node.Index),
             MessageRejected { Rejection.Reason: RejectReason.NotAllowed } =>

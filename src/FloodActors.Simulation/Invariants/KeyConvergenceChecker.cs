@@ -60,7 +60,7 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
         var isKnown = record.Keys.TryGetValue(name, out var held);
         if (isKnown && version.CompareTo(held.Version) <= 0)
             Break(Guarantee.InOrder, $"{node.Name} replaces {held.Version} of {name} by {version}");
-        var isReissue = isKnown && !held.IsRemoval && !message.IsRemoval && !node.IsOldRelease
+        var isReissue = isKnown && !held.IsRemoval && !message.IsRemoval
             && ValueReissues.IsSameWrite(held.Id, message.Id);
         if (!KeyedValues.IsExpiry(message) && Model.IsRefused(node, message.Body.Span, message.Key))
             Break(Guarantee.NothingSilent, $"{node.Name} accepted {version} of {name}, which its validator refuses");
@@ -321,7 +321,7 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
     private bool MustHaveSentTombstone(SimNode neighbour, SimNode node, FloodMessage value)
     {
         var name = KeyedValues.NameOf(value);
-        if (neighbour.IsOldRelease || !_evictedAtMs.TryGetValue((neighbour.Record, name), out var at)
+        if (!_evictedAtMs.TryGetValue((neighbour.Record, name), out var at)
             || !neighbour.Record.Obligations.TryGetValue(node.Incarnation, out var obligations)
             || !(obligations.Cursor?.InitialSync.Since > at)) return false;
         var (version, author) = neighbour.Record.EvictedTombstones[name];

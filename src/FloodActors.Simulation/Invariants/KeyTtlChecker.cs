@@ -66,7 +66,7 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
         {
             if (entry.IsRemoved) continue;
             if (entry.HasEstimatedAge) _measured.Remove((node, entry.Message.Id));
-            else if (!node.IsOldRelease) _measured.Add((node, entry.Message.Id));
+            else _measured.Add((node, entry.Message.Id));
             CheckNotOverdue(node, entry);
         }
     }
@@ -102,9 +102,8 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
     /// <summary>Describes a value that has yet to expire on a node, or returns null.</summary>
     public string? FindUnexpiredValue(SimNode node)
     {
-        // Nodes of a release without TTL support keep a value until a peer sends them its expiry. A TTL beyond the
-        // run's time limit cannot end within the run.
-        if (!HasLifetimes || node.IsOldRelease) return null;
+        // A TTL beyond the run's time limit cannot end within the run.
+        if (!HasLifetimes) return null;
         return node.Node.State.Keys.FirstOrDefault(
             entry => !entry.IsRemoved && entry.Message.Lifetime < World.Options.Limit) is { } left
             ? $"{node.Name} still has {KeyedValues.NameOf(left.Message)}" : null;

@@ -16,10 +16,6 @@ internal sealed class LossNoticeChecker(SimWorld world, Oracle oracle) : Invaria
     private readonly Dictionary<SimNode, long> _notifiedAt = [];
     private readonly Dictionary<SimSubscriber, long> _uninformedSince = [];
 
-    // The nodes, by index, that got messages of an origin over a path with a node of an earlier release. Such a node
-    // forwards no numbers, ages or gap announcements. A store keeps the effects across restarts.
-    private readonly HashSet<(int Node, ulong Origin)> _behindOldRelease = [];
-
     /// <summary>
     /// Whether nodes can measure the age of messages accurately in this run. They cannot if a message may be delayed
     /// indefinitely in the network or in a store.
@@ -29,24 +25,6 @@ internal sealed class LossNoticeChecker(SimWorld world, Oracle oracle) : Invaria
         && world.Options.Network.SharedBytesPerSecond == 0
         && world.Options.Appends.All(append => append.Size <= 1000)
         && world.Options.Faults.All(fault => fault is StopFault or ClockFault or UnlinkFault);
-
-    /// <summary>Whether any message has reached the node over a path with a node of an earlier release.</summary>
-    public bool IsBehindOldRelease(SimNode node) =>
-        node.IsOldRelease || _behindOldRelease.Any(pair => pair.Node == node.Index);
-
-    /// <summary>Records the path of a message that has entered a node's log.</summary>
-    /// <param name="node">The node.</param>
-    /// <param name="origin">The incarnation of the message's origin.</param>
-    /// <param name="peers">The peers that supplied the payload and its place in the delivery order.</param>
-    public void OnReceived(SimNode node, ulong origin, params ReadOnlySpan<ReceivedMessagesModel> peers)
-    {
-        if (World.Options.OldNodes.Count == 0) return;
-        foreach (var peer in peers)
-        {
-            if (node.IsOldRelease || (peer is ExpectedNodeState other && IsBehindOldRelease(other.Node, origin)))
-                _behindOldRelease.Add((node.Index, origin));
-        }
-    }
 
     /// <summary>
     /// The time up to which a node may treat messages as history: its start, or somewhat later if a wrong wall clock
@@ -121,8 +99,7 @@ internal sealed class LossNoticeChecker(SimWorld world, Oracle oracle) : Invaria
         foreach (var index in known.NotIn(node.Record.Delivered, node.Record.Delivered))
         {
             var message = Model.Messages[index];
-            if (message.AppendedAt <= since || WasRefused(message)
-                || IsHiddenByOldRelease(node, message)) continue;
+            if (message.AppendedAt <= since || WasRefused(message)) continue;
             Break(
                 Guarantee.NothingSilent,
                 $"{node.Name} lacks message {index}, which was appended at {Ms(message.AppendedAt)} ms, after it had "
@@ -139,7 +116,7 @@ internal sealed class LossNoticeChecker(SimWorld world, Oracle oracle) : Invaria
     {
         var previous = Model.Receivers.Values.OfType<ExpectedNodeState>()
             .Where(run => run.Node.Index == node.Index && run != node.Record).MaxBy(run => run.StartedAt);
-        if (previous is null || _notifiedAt.ContainsKey(node) || World.Options.OldNodes.Count > 0) return;
+        if (previous is null || _notifiedAt.ContainsKey(node)) return;
         foreach (var peer in World.Alive.Where(peer => peer.Node.State.Retention.Window.IsEnabled
             && peer.Record.Obligations.GetValueOrDefault(previous.Node.Incarnation)?.Link is not null
             && Oracle.Links.AreLinked(node.Index, peer.Index)))
@@ -158,26 +135,13 @@ internal sealed class LossNoticeChecker(SimWorld world, Oracle oracle) : Invaria
         }
     }
 
-    /// <summary>
-    /// Whether every path from the node to a node that has the message is affected by an earlier release.
-    /// </summary>
-    private bool IsHiddenByOldRelease(SimNode node, MessageGroundTruth message) =>
-        World.Options.OldNodes.Count > 0 && !Components(World.Alive.Where(
-                other => !message.Authors.Exists(author => IsBehindOldRelease(other, author.Incarnation))))
-            .Any(component => component.Contains(node)
-                && component.Exists(other => other.Record.Delivered.Contains(message.Index)));
-
-    private bool IsBehindOldRelease(SimNode node, ulong origin) =>
-        node.IsOldRelease || _behindOldRelease.Contains((node.Index, origin))
-            || Model.Receivers.GetValueOrDefault(origin) is ExpectedNodeState { Node.IsOldRelease: true };
-
     /// <summary>Whether any node's validator refused the message. A refused message does not count as lost.</summary>
     private bool WasRefused(MessageGroundTruth message) => Model.Receivers.Values.OfType<ExpectedNodeState>().Any(
         record => record.Rejected.Contains(message.Index) || Model.IsRefused(record.Node, message.Body.Span, null));
 
     private void CheckJustified(SimNode node, MessagesMissed missed)
     {
-        if (IsBehindOldRelease(node) || Model.Messages.Exists(
+        if (Model.Messages.Exists(
             message => !node.Record.Delivered.Contains(message.Index) || HasSeveralNumbers(message))) return;
         Break(Guarantee.Prompt, $"{node.Name} raised {missed}, although it has every message");
     }
@@ -208,7 +172,7 @@ internal sealed class LossNoticeChecker(SimWorld world, Oracle oracle) : Invaria
         }
         var transit = delivered.Hops * (SimWorld.Micros(World.Options.Network.MaxLatency) + QueueMicros);
         if (!delivered.PublishedBeforeStart && before > transit && _areAgesExact && !delivered.IsOwn
-            && !HasSeveralNumbers(message) && !IsBehindOldRelease(node, delivered.Author.Incarnation))
+            && !HasSeveralNumbers(message))
         {
             Break(
                 Guarantee.NothingSilent,

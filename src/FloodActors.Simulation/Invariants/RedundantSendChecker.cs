@@ -82,8 +82,7 @@ internal sealed class RedundantSendChecker(SimWorld world, Oracle oracle) : Inva
 
     /// <summary>
     /// Checks that each message enters each region only once, in a full mesh whose broadcast trees have converged. The
-    /// limit has slack for nodes of an older release, which receive directly from the publishing node. It also has
-    /// slack for extra copies that nodes request in search of a faster path.
+    /// limit has slack for extra copies that nodes request in search of a faster path.
     /// </summary>
     public void CheckRegionCrossings()
     {
@@ -100,7 +99,7 @@ internal sealed class RedundantSendChecker(SimWorld world, Oracle oracle) : Inva
         var times = options.Appends.Select(append => append.At).Order().ToList();
         if (times[times.Count / 2] - times[times.Count / 4] < TimeSpan.FromSeconds(1)) return;
         HasCheckedRegionCrossings = true;
-        var max = messages * (options.Regions - 1 + options.OldNodes.Count + 0.5);
+        var max = messages * (options.Regions - 1 + 0.5);
         if (Oracle.Statistics.SecondHalf.Crossings <= max) return;
         Break(
             Guarantee.Cheap,

@@ -11,8 +11,6 @@ public static partial class RandomSchedule
     /// <summary>The maximum number of deliveries (messages times nodes) in a schedule.</summary>
     private const int MaxDeliveries = 40_000;
 
-    private static readonly HashSet<int> NoNodes = [];
-
     private static SimulationOptions FaultFree(ulong seed)
     {
         var random = new SeededRandom(seed ^ 0x676F6F64);
@@ -105,11 +103,11 @@ public static partial class RandomSchedule
         Trace = random.Chance(0.2),
     };
 
-    /// <summary>Adds nodes of an earlier version and nodes with different limits.</summary>
+    /// <summary>Adds nodes with different limits.</summary>
     private static SimulationOptions WithVariety(SimulationOptions options, SeededRandom random)
     {
         var nodes = Enumerable.Range(0, options.Topology.Nodes).ToList();
-        var old = random.Chance(0.25) ? nodes.Where(_ => random.Chance(0.5)).ToHashSet() : NoNodes;
+        SkipUnusedDraws(random, nodes.Count);
         var differing = new Dictionary<int, FloodSettings>();
         if (random.Chance(0.25))
         {
@@ -124,7 +122,14 @@ public static partial class RandomSchedule
                 });
             }
         }
-        return options with { OldNodes = old, NodeSettings = differing };
+        return options with { NodeSettings = differing };
+    }
+
+    /// <summary>Makes draws that nothing uses. Without them, every recorded seed would give another schedule.</summary>
+    private static void SkipUnusedDraws(SeededRandom random, int nodes)
+    {
+        if (!random.Chance(0.25)) return;
+        for (var i = 0; i < nodes; i++) random.NextDouble();
     }
 
     /// <summary>Adds messages, keys, subscribers and graceful restarts.</summary>

@@ -2,10 +2,7 @@ namespace FloodActors.Simulation;
 
 public static partial class RandomSchedule
 {
-    /// <summary>
-    /// Gives some keyed values a TTL. Such schedules also skew clocks by days, and may run some nodes on a release
-    /// without TTL support until they restart.
-    /// </summary>
+    /// <summary>Gives some keyed values a TTL. Such schedules also skew clocks by days.</summary>
     private static SimulationOptions WithLifetimes(SimulationOptions options, SeededRandom random)
     {
         if (!random.Chance(0.4)) return options;
@@ -25,8 +22,6 @@ public static partial class RandomSchedule
                 .. Enumerable.Range(0, random.Next(4)).Select(_ => new ClockFault(
                     Ms(random.Between(0, 14_000)), random.Next(nodes), TimeSpan.FromHours(random.Between(-200, 200)))),
             ],
-            OldNodes = random.Chance(0.5) && options.OldNodes.Count == 0
-                ? Enumerable.Range(0, nodes).Where(_ => random.Chance(0.4)).ToHashSet() : options.OldNodes,
         };
     }
 }

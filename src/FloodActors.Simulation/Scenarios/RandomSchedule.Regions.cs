@@ -57,7 +57,7 @@ public static partial class RandomSchedule
         var authors = random.Next(isSmall ? 2 : 3) + 1;
         var (apart, time) = (Ms(random.Between(10, 120)), Ms(random.Between(5000, 8000)));
         var count = isSmall ? 100 : authors * (int)random.Between(40, 80);
-        var old = random.Chance(0.25) ? Enumerable.Range(0, nodes).Where(_ => random.Chance(0.3)).ToHashSet() : NoNodes;
+        SkipUnusedDraws(random, nodes);
         return new SimulationOptions
         {
             Topology = Topology.Complete(nodes),
@@ -74,7 +74,6 @@ public static partial class RandomSchedule
             CalmFrom = TimeSpan.Zero,
             GoodFrom = TimeSpan.Zero,
             Limit = TimeSpan.FromSeconds(40),
-            OldNodes = old,
             Keys =
             [
                 .. Enumerable.Range(0, random.Chance(0.5) ? count : 0).Select(i => new SimulatedKeyWrite(

@@ -49,7 +49,7 @@ public static partial class RandomSchedule
     }
 
     /// <summary>
-    /// Makes some handlers fail for certain messages or during an outage, and starts some on an old release.
+    /// Makes some handlers fail for certain messages, during an outage, or until the application is upgraded.
     /// </summary>
     private static SimulationOptions WithFailures(SimulationOptions options, SeededRandom random)
     {

@@ -38,9 +38,8 @@ public static partial class RandomSchedule
                 if (!transient.TryGetValue(append.Content, out var isTransient))
                     transient.Add(append.Content, isTransient = random.Chance(share));
                 if (!isTransient) return append;
-                // A node that stores the topic may still wait for its peers, some of which do not. The simulated
-                // earlier releases confirm no individual messages, and so cannot tell the topics apart.
-                var mayWait = options.OldNodes.Count == 0 && settings[append.Node].WhyNotStored(TransientTopic) is null;
+                // A node that stores the topic may still wait for its peers, some of which do not.
+                var mayWait = settings[append.Node].WhyNotStored(TransientTopic) is null;
                 return append with { Topic = TransientTopic, Until = mayWait ? append.Until : null };
             })],
             NodeSettings = settings,

@@ -76,7 +76,6 @@ public static partial class RandomSchedule
         parts.AddRange(options.TransportFrames.Select(node => $"n{node.Key}: transport frame {node.Value}"));
         if (options.Disks.Count > 0) parts.Add(DescribeDisks(options));
         parts.AddRange(options.Subscribers.Select(subscriber => subscriber.ToString()));
-        if (options.OldNodes.Count > 0) parts.Add($"old: n{string.Join(", n", options.OldNodes)}");
         if (options.Regions > 1) parts.Add($"{options.Regions} regions");
         if (options.MostInASecond > 0) parts.Add($"at most {options.MostInASecond} messages per origin per second");
         if (options.GoodFrom is { } good) parts.Add($"fault-free from {good.TotalSeconds} s");

@@ -70,7 +70,6 @@ public static class Shrinker
             }
             if (best.Options.SubscriberDelay > TimeSpan.Zero)
                 StillFails(best.Options with { SubscriberDelay = TimeSpan.Zero });
-            if (best.Options.OldNodes.Count > 0) StillFails(best.Options with { OldNodes = new HashSet<int>() });
             if (best.Options.MostInASecond > 0) StillFails(best.Options with { MostInASecond = 0 });
             // Keep both ends dialling if there is a fault-free period. Otherwise a starting node would wait for its
             // peers and miss its deadline.

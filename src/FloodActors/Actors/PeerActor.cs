@@ -66,8 +66,7 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
     {
         SharedLinkTickTimer.Of(Context.System).Remove(Self);
         _fastPath.Remove(Self);
-        if (_remote is { Path.Address.HasLocalScope: false })
-            _fastPath.Connections.RemoveLink(_remote, _link.Capabilities);
+        if (_remote is { Path.Address.HasLocalScope: false }) _fastPath.Connections.RemoveLink(_remote);
         _timer.Dispose();
         _link.Dispose();
     }

@@ -54,8 +54,6 @@ internal sealed class NodeDiagnostics(
     private int _loggedRejections; // one bit per RejectReason
     private bool _loggedSubscriberLag;
     private bool _loggedPeerLag;
-    private bool _loggedLargeHeaders;
-    private bool _loggedShortenedBaggage;
     private bool _loggedReservedViolation;
 
     public TopicCaseWarning TopicCase { get; } = new(log);
@@ -105,7 +103,6 @@ internal sealed class NodeDiagnostics(
     public void LogWarnings()
     {
         LogFirstLag();
-        LogFirstHeaderLimit();
         _mergeDetector.Check();
         if (_loggedReservedViolation || node.State.Validation.FirstReservedViolation is not { } violation) return;
         _loggedReservedViolation = true;
@@ -180,24 +177,6 @@ internal sealed class NodeDiagnostics(
     public CodecFallbackReporter CodecFallbacks =>
         field ?? Interlocked.CompareExchange(ref field, new(_tags, log), null) ?? field;
 
-    /// <summary>Warns the first time that headers, or baggage, are too large for an earlier release.</summary>
-    private void LogFirstHeaderLimit()
-    {
-        if (!_loggedLargeHeaders && node.State.Shared.LargeHeadersRefusedBy is { } peer)
-        {
-            _loggedLargeHeaders = true;
-            log.Warning(
-                "A message was not sent to {Peer}, whose release accepts only {Bytes} bytes of topic name and headers. "
-                    + "Upgrade that node. Further occurrences are published as events and not logged",
-                peer, MessageHeader.MaxTopicAndHeadersBytes);
-        }
-        if (_loggedShortenedBaggage || node.State.Shared.BaggageShortened == 0) return;
-        _loggedShortenedBaggage = true;
-        log.Warning(
-            "A node of an earlier release was sent a message without the longest members of its trace baggage. "
-                + "Upgrade all nodes. Further occurrences are counted in flood.baggage.dropped and not logged");
-    }
-
     /// <summary>Counts a message that lacks members of its baggage, and logs the first. Thread-safe.</summary>
     public void OnBaggageDropped(int bytes)
     {
@@ -208,8 +187,7 @@ internal sealed class NodeDiagnostics(
                 + "flood.baggage.dropped and not logged", bytes);
     }
 
-    public IEnumerable<Measurement<long>> BaggageDropped() =>
-        [new(Volatile.Read(ref _baggageDropped) + node.State.Shared.BaggageShortened, _tags)];
+    public IEnumerable<Measurement<long>> BaggageDropped() => [new(Volatile.Read(ref _baggageDropped), _tags)];
 
     // The counters are read without a lock. That is safe because only the node's actor writes them, and each write is
     // atomic.

@@ -15,6 +15,12 @@ namespace FloodActors.Remoting;
 internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
 {
     /// <summary>
+    /// How long a remote system that is shutting down may keep its port open after closing its connections. This covers
+    /// Akka's 2 s <c>flush-wait-on-shutdown</c>.
+    /// </summary>
+    private const long ShutdownMs = 3000;
+
+    /// <summary>
     /// How long a match outlasts failed connections. Behind a balancer with a dead backend, the probes could otherwise
     /// use up every connection that succeeds.
     /// </summary>
@@ -56,8 +62,7 @@ internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
         if (ev is AssociatedEvent && (ev.IsInbound || HasMatched(address) == true))
             Trust(address, long.MaxValue);
         else if (ev is DisassociatedEvent)
-            _trustedUntil.TryUpdate(
-                address, now + (long)RemoteConnectionRegistry.ShutdownTime.TotalMilliseconds, long.MaxValue);
+            _trustedUntil.TryUpdate(address, now + ShutdownMs, long.MaxValue);
     }
 
     private bool IsKnownToMatch(Address address)

@@ -145,8 +145,6 @@ internal sealed class FloodTransport : Transport
         {
             if (outage is not null) await outage.ConfigureAwait(false);
             if (connections.Find(address) is not null) return true;
-            while (sockets.HasTls && connections.RemainingShutdownTime(address) is var left && left > TimeSpan.Zero)
-                await Task.Delay(left, connections.Clock).ConfigureAwait(false);
             var remote = address.WithProtocol(sockets.SchemeIdentifier);
             try
             {

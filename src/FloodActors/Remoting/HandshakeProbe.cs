@@ -15,7 +15,7 @@ namespace FloodActors.Remoting;
 /// </summary>
 /// <remarks>
 /// <see cref="FloodTransport"/> answers a probe with <see cref="Reply"/>, without involving Akka. With Akka's own
-/// transport or an earlier release, Akka answers with its own handshake.
+/// transport, Akka answers with its own handshake.
 /// </remarks>
 internal sealed class HandshakeProbe(Transport tcp, Address own, ILoggingAdapter log)
 {

@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.Remote;
 using FloodActors.Actors;
-using FloodActors.Wire;
 
 namespace FloodActors.Remoting;
 
@@ -18,12 +17,6 @@ namespace FloodActors.Remoting;
 /// </remarks>
 internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive keepAlive)
 {
-    /// <summary>
-    /// How long a remote system that is shutting down may keep its port open after closing its connections. This covers
-    /// Akka's 2 s <c>flush-wait-on-shutdown</c>.
-    /// </summary>
-    internal static readonly TimeSpan ShutdownTime = TimeSpan.FromSeconds(3);
-
     private readonly Lock _gate = new();
     private readonly Dictionary<(string, string?, int?), RemoteSystemConnections> _peers = [];
     private readonly Dictionary<(string, string?, int?), List<(IActorRef Link, IActorRef Other)>> _links = [];
@@ -31,9 +24,6 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
     private readonly HashSet<(string, string?, int?)> _lostBefore = [];
     // For each remote system, the value of Version when a dial to or from that system was last abandoned.
     private readonly Dictionary<((string, string?, int?), ulong?), long> _abandonedDials = [];
-    private readonly Dictionary<(string, string?, int?), long> _shutDown = []; // when each system shut down
-    // The remote systems that run the first FloodActors release.
-    private readonly HashSet<(string, string?, int?)> _firstReleaseSystems = [];
     private long _version;
 
     /// <summary>A counter that changes whenever the result of <see cref="Find"/> may have changed.</summary>
@@ -57,18 +47,12 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
             if (!association.HasEnded)
             {
                 peer.Connections.Add(association);
-                _shutDown.Remove(KeyOf(address));
             }
             else if (!association.HasRemoteShutDown)
             {
                 lost = peer.Link ?? keepAlive.PlaceholderAt(address);
                 if (lost is null && _lostBefore.Count < QuarantinePreventionKeepAlive.MaxEntries)
                     _lostBefore.Add(KeyOf(address));
-            }
-            else
-            {
-                if (_shutDown.Count >= QuarantinePreventionKeepAlive.MaxEntries) _shutDown.Clear();
-                _shutDown[KeyOf(address)] = Clock.GetTimestamp();
             }
             if (peer.Connections.Exists(candidate => candidate.IsDialled))
                 foreach (var candidate in peer.Connections) candidate.IsUnread |= !candidate.IsDialled;
@@ -137,27 +121,6 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
     }
 
     /// <summary>
-    /// Returns how long to wait before opening a TLS connection to a system that is shutting down; zero if there is no
-    /// need to wait.
-    /// <para>
-    /// This applies only to systems that run the first FloodActors release. Their port may stay open briefly, and they
-    /// log an error for each aborted handshake.
-    /// </para>
-    /// </summary>
-    public TimeSpan RemainingShutdownTime(Address remote)
-    {
-        lock (_gate)
-        {
-            if (!_firstReleaseSystems.Contains(KeyOf(remote)) || !_shutDown.TryGetValue(KeyOf(remote), out var since))
-                return TimeSpan.Zero;
-            var left = ShutdownTime - Clock.GetElapsedTime(since);
-            if (left > TimeSpan.Zero) return left;
-            _shutDown.Remove(KeyOf(remote));
-            return TimeSpan.Zero;
-        }
-    }
-
-    /// <summary>
     /// Makes the links to a remote system resend their handshake and any data lost with a connection. Resending opens a
     /// new connection if there is none.
     /// </summary>
@@ -187,15 +150,11 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
 
     /// <summary>Unregisters a link that has ended.</summary>
     /// <param name="other">The link's remote actor.</param>
-    /// <param name="capabilities">The protocol version and capabilities that the link used.</param>
-    public void RemoveLink(IActorRef other, ProtocolCapabilities capabilities)
+    public void RemoveLink(IActorRef other)
     {
         lock (_gate)
         {
             var key = KeyOf(other.Path.Address);
-            if (capabilities != ProtocolCapabilities.Version4) _firstReleaseSystems.Remove(key);
-            else if (_firstReleaseSystems.Count < QuarantinePreventionKeepAlive.MaxEntries)
-                _firstReleaseSystems.Add(key);
             if (!_links.TryGetValue(key, out var links)) return;
             links.RemoveAll(candidate => candidate.Other.Equals(other));
             if (links.Count == 0) _links.Remove(key);

@@ -33,6 +33,7 @@ internal sealed class MaliciousPeer : IAsyncDisposable
             MaxFrame = settings.MaxFrame,
             MaxMessageSize = settings.MaxMessageSize,
             PeerTimeoutMs = 5000,
+            Capabilities = ProtocolCapabilities.Probe,
         };
         var flood = _stranger.System.ActorSelection($"akka.tcp://flood@{node.Address}{Flood.DefaultPath}");
         for (var polls = 0; !inbox.Any(i => i.Message is Welcome); polls++)

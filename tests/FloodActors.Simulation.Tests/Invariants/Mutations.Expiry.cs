@@ -62,13 +62,14 @@ internal static partial class Mutations
                 && MessageHeader.LifetimeOf(entry.Message.Header) is > 0 and var lifetime
                 && MessageHeader.AppendedAt(entry.Message.Header) is { } appended
                 && appended + (lifetime * TimeSpan.TicksPerMillisecond) <= node.Time.WallTicks);
-            if (isOver && keys.ExpiresValues) keys.ExpireNext(node.Time with { Now = long.MaxValue / 2 });
+            if (isOver) keys.ExpireNext(node.Time with { Now = long.MaxValue / 2 });
         }
     }
 
-    /// <summary>Never expires values.</summary>
+    /// <summary>Forgets the deadlines of its values, so that they never expire.</summary>
     public sealed class NeverExpiresValues : Mutation
     {
-        public override void Ticking(SimNode node) => node.Node.State.Keys.ExpiresValues = false;
+        public override void Ticking(SimNode node) =>
+            PrivateStateAccessors.Expiries(node.Node.State.Keys) = new();
     }
 }

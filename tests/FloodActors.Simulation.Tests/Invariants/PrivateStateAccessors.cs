@@ -62,6 +62,9 @@ internal static class PrivateStateAccessors
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_table")]
     public static extern ref KeyTable Table(KeyMap keys);
 
+    [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_expiries")]
+    public static extern ref KeyExpiryQueue Expiries(KeyMap keys);
+
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_tombstones")]
     public static extern ref Deduplication.ExpiringLruTable Tombstones(EvictedTombstones past);
 

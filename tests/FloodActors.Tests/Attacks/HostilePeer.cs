@@ -109,7 +109,7 @@ internal sealed class HostilePeerConnection(
 
     public NodeHandshakeInfo Info => LinkSamples.Info(
         name, probe.Path.ToStringWithAddress(system.OwnAddress()),
-        HelloSession ^ 0x5555);
+        HelloSession ^ 0x5555) with { Capabilities = ProtocolCapabilities.Probe };
 
     public void ToNode(object message, IActorRef? inTheNameOf = null) => node.Tell(message, inTheNameOf ?? probe);
 

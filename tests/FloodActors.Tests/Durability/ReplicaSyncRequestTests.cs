@@ -85,38 +85,11 @@ public sealed class ReplicaSyncRequestTests
     }
 
     [Fact]
-    public void Peer_that_cannot_list_missing_ids_counts_as_a_replica_only_if_it_is_missing_no_message()
+    public void Sync_request_without_a_count_is_a_protocol_error()
     {
-        var old = new ProtocolCapabilities(LinkMessage.Version, LinkFeatures.Disks);
-        var (a, b, c) = (Connect("a", 1, old), Connect("b", 2, old), Connect("c", 3, old));
-        var message = Await("value");
-        Respond(a);
-        Respond(b, "value");
-        Assert.Equal(sizeof(ulong), PullRequest(c).Length);
-        _node.ReceiveControl(
-            c, new LinkRecord(RecordType.Synced, null, DurabilityRequestCodec.EncodeResponse(~3UL, [])));
-        Assert.Equal(1, message.CopyCount);
-    }
-
-    [Fact]
-    public void Sync_request_without_ids_is_answered_with_whether_any_message_is_missing()
-    {
-        var peer = Connect();
-        ulong ResponseTo(ulong number)
-        {
-            _node.ReceiveControl(
-                peer, new LinkRecord(RecordType.Sync, null, DurabilityRequestCodec.EncodeRequest(number)));
-            _node.Durability.Local.OnDurable(_node.State.Log.Next, 0);
-            var answer = Assert.Single(_node.Pull(peer), record => record.Type == RecordType.Synced);
-            return DurabilityRequestCodec.NumberOf(answer.Control.Span);
-        }
-
-        _node.Receive(peer, "one");
-        Assert.Equal(1UL, ResponseTo(1));
-        _node.Receive(peer, "no");
-        Assert.Equal(~2UL, ResponseTo(2));
-        Assert.Equal(~3UL, ResponseTo(3));
-        Assert.Equal(4UL, ResponseTo(4));
+        var reader = new RecordReader(1024, null) { Capabilities = ProtocolCapabilities.Own };
+        byte[] record = [(byte)RecordType.Sync, sizeof(ulong), .. new byte[sizeof(ulong)]];
+        Assert.Equal(LinkEnd.ProtocolError, reader.Read(record, new ReceivedBatch())?.Cause);
     }
 
     [Fact]
@@ -132,10 +105,10 @@ public sealed class ReplicaSyncRequestTests
         Assert.Equal(["next"], _node.Send(peer));
     }
 
-    private Peer Connect(string id = "peer", ulong log = 9, ProtocolCapabilities? speaks = null)
+    private Peer Connect(string id = "peer", ulong log = 9)
     {
         var peer = _node.Connect(id);
-        peer.Capabilities = speaks ?? ProtocolCapabilities.Own;
+        peer.Capabilities = ProtocolCapabilities.Own;
         _node.Durability.Begin(peer, log, reportedDeleted: 0);
         peer.OnCheckpoint(long.MaxValue);
         return peer;
@@ -152,9 +125,6 @@ public sealed class ReplicaSyncRequestTests
         _node.Durability.PeerCopies.Await(message);
         return message;
     }
-
-    private byte[] PullRequest(Peer peer) =>
-        Assert.Single(_node.Pull(peer), record => record.Type == RecordType.Sync).Control.ToArray();
 
     /// <summary>Answers the pending request on behalf of a peer that lacks the given messages.</summary>
     private void Respond(Peer peer, params string[] missing)

@@ -11,8 +11,7 @@ public sealed partial class StoreCopyTests
     private const int Window = 1000;
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);
     private static readonly LinkRecord s_caughtUp = new(RecordType.CaughtUp, null, new byte[] { 1 });
-    private static readonly ProtocolCapabilities s_earlierRelease =
-        ProtocolCapabilities.Own with { Features = ProtocolCapabilities.Own.Features & ~LinkFeatures.WholeLog };
+    private static readonly LinkRecord s_cold = new(RecordType.Age, null, new byte[] { 0, 0, 0, 1 });
 
     private ScriptedNodeHarness _node = new(
         new FloodSettings { SeenMaxCount = Window, Capacity = 10 },
@@ -70,41 +69,41 @@ public sealed partial class StoreCopyTests
     }
 
     [Fact]
-    public void Earlier_release_is_asked_for_its_whole_log_and_is_sent_no_cold_message()
+    public void Cold_message_is_sent_to_a_store_but_not_to_a_peer_without_one()
     {
-        var (source, earlier) = (Link("a", Window, s_earlierRelease), Link("b", Window, s_earlierRelease));
-        var (current, client) = (Link("c", stored: 0), Link("d", stored: null));
-        var request = Assert.Single(SentTo(source), record => record.Type == RecordType.Place);
-        Assert.Equal(long.MaxValue, WireReplicationCheckpoint.Read(request.Control.Span).DeduplicationDepth);
+        var (source, store, client) = (LinkColdSource(), Link("store", stored: 0), Link("client", stored: null));
 
-        for (var number = 1; number <= Window; number++) source.Receive(Message(number));
+        for (var number = 1; number <= Window; number++)
+        {
+            if (number == (Window / 2) + 1) source.Receive(new LinkRecord(RecordType.Age, null, new byte[4]));
+            source.Receive(Message(number));
+        }
 
-        Assert.Equal(Enumerable.Range(1, Window), NumbersSentTo(current));
-        Assert.Equal(Enumerable.Range((Window / 2) + 1, Window / 2), NumbersSentTo(earlier));
-        Assert.Equal(NumbersSentTo(earlier), NumbersSentTo(client));
+        Assert.Equal(Enumerable.Range(1, Window), NumbersSentTo(store));
+        Assert.Equal(Enumerable.Range((Window / 2) + 1, Window / 2), NumbersSentTo(client));
     }
 
     [Theory, InlineData(true, 0, 5), InlineData(true, Window, 0), InlineData(false, 0, 0)]
-    public void Cold_history_is_offered_to_an_earlier_release_only_after_the_copy_and_if_its_log_is_short(
-        bool isCopied, int stored, int offered)
+    public void Cold_history_is_offered_to_a_peer_without_a_store_only_after_the_copy_and_if_its_log_is_short(
+        bool isCopied, int dropped, int offered)
     {
         // Most of the source's positions belong to a topic that it does not store.
-        var source = Link("source", stored: 5000, s_earlierRelease);
+        var source = LinkColdSource();
         source.Receive([.. Enumerable.Range(1, 5).Select(number => Message(number))]);
         if (isCopied) source.Receive(s_caughtUp);
         source.CloseRemotely(LinkEnd.Timeout);
         source.Terminate();
 
-        var offers = SentTo(Link("later", stored, s_earlierRelease)).Where(record => record.Type == RecordType.Offer);
+        var offers = SentTo(Link("later", null, deleted: dropped)).Where(record => record.Type == RecordType.Offer);
 
         Assert.Equal(offered, offers.SelectMany(NodeStateHarness.AnnouncedIds).Count());
     }
 
-    [Theory, InlineData(true, 0, 5), InlineData(true, null, 5), InlineData(true, Window, 0), InlineData(false, 0, 0)]
+    [Theory, InlineData(true, 0, 5), InlineData(true, Window, 0), InlineData(false, 0, 0)]
     public void Withheld_history_is_offered_once_the_copy_shows_that_it_is_recent(
-        bool isCopied, int? stored, int offered)
+        bool isCopied, int dropped, int offered)
     {
-        var (source, peer) = (Link("source", stored: 5000, s_earlierRelease), Link("peer", stored, s_earlierRelease));
+        var (source, peer) = (LinkColdSource(), Link("peer", stored: null, deleted: dropped));
         source.Receive([.. Enumerable.Range(1, 5).Select(number => Message(number))]);
         Assert.Empty(OfferedTo(peer));
 
@@ -118,14 +117,14 @@ public sealed partial class StoreCopyTests
     [Theory, InlineData(10, 5), InlineData(Window / 2, 0)]
     public void Live_messages_that_overtake_a_copy_count_as_newer_than_its_history(int live, int offered)
     {
-        var (source, other) = (Link("source", stored: 5000, s_earlierRelease), Link("other", stored: 0));
+        var (source, other) = (LinkColdSource(), Link("other", stored: 0));
         var history = Enumerable.Range(1, 5).Select(number => Message(number)).ToArray();
         for (var number = 6; number < 6 + live; number++) other.Receive(Message(number));
         _node.Advance(6 * s_second);
         source.Receive([.. history, s_caughtUp]);
         Assert.Equal(live + 5, Log.Next);
 
-        var ids = OfferedTo(Link("later", stored: 0, s_earlierRelease));
+        var ids = OfferedTo(Link("later", stored: null));
 
         Assert.Equal(offered, history.Count(record => ids.Contains(record.Message!.Id)));
     }
@@ -133,7 +132,7 @@ public sealed partial class StoreCopyTests
     [Theory, InlineData(true), InlineData(false)]
     public void Restarted_node_knows_whether_its_copy_was_complete(bool isCopied)
     {
-        var source = Link("source", stored: 5000, s_earlierRelease);
+        var source = LinkColdSource();
         source.Receive(isCopied ? [Message(1), s_caughtUp] : [Message(1)]);
         _node.Advance(s_second);
         var snapshot = _node.Node.State.StoredLog.Summary!.TakeSnapshot(Log.Next, isFinal: true);
@@ -148,26 +147,11 @@ public sealed partial class StoreCopyTests
     [Fact]
     public void Peer_without_a_store_is_offered_only_the_newest_withheld_history()
     {
-        var (source, client) = (Link("source", stored: 5000, s_earlierRelease), Link("client", stored: null));
+        var (source, client) = (LinkColdSource(), Link("client", stored: null));
 
         source.Receive([.. Enumerable.Range(1, 30).Select(number => Message(number)), s_caughtUp]);
 
         Assert.Equal(Enumerable.Range(21, 10).Select(number => Message(number).Message!.Id), OfferedTo(client));
-    }
-
-    [Fact]
-    public void Earlier_release_that_skips_part_of_a_long_history_raises_an_event_but_no_warning()
-    {
-        List<FloodEvent> events = [];
-        _node.Node.State.Events.Observer = events.Add;
-        var source = Link("source", stored: 0);
-        for (var number = 1; number <= 800; number++) source.Receive(Message(number));
-
-        Assert.Equal(Window / 2, OfferedTo(Link("later", stored: 0, s_earlierRelease)).Count);
-        _node.Advance(2 * s_second);
-
-        Assert.Equal(new PeerLagged("later", 300) { History = 300 }, Assert.Single(events.OfType<PeerLagged>()));
-        Assert.Equal(0, _node.Node.State.Shared.Counters.Skipped); // the count that causes a warning
     }
 
     [Theory, InlineData(false), InlineData(true)]
@@ -227,10 +211,10 @@ public sealed partial class StoreCopyTests
     }
 
     [Theory, InlineData(50, 900, 900), InlineData(900, 50, 900), InlineData(900, 900, 50)]
-    public void Age_from_an_earlier_release_is_the_lowest_of_three_measures(int stated, int uptime, int stamped)
+    public void Age_from_a_peer_without_a_store_is_the_lowest_of_three_measures(int stated, int uptime, int stamped)
     {
         _node.Advance(1000 * s_second); // the wall clock starts in 1970, and earlier timestamps are invalid
-        var source = Link("source", stored: 5, s_earlierRelease, uptime * 1000);
+        var source = Link("source", stored: null, uptime * 1000);
         var header = MessageHeader.Create(default);
         MessageHeader.Stamp(header, _node.At.WallTicks - (stamped * TimeSpan.TicksPerSecond));
 
@@ -239,14 +223,21 @@ public sealed partial class StoreCopyTests
         Assert.InRange(Log[0].AgeOnArrival.Seconds, 49, 50);
     }
 
+    /// <summary>Links a store that marks even its newest messages as cold, as it has stored them.</summary>
+    private ScriptedPeerLink LinkColdSource()
+    {
+        var source = Link("source", stored: 5000);
+        source.Receive(s_cold);
+        return source;
+    }
+
     /// <summary>Links a peer that has so many messages in its store alone, or that has no store.</summary>
     private ScriptedPeerLink Link(
-        string name, long? stored, ProtocolCapabilities? release = null, long uptimeMs = 1, NumberRun run = default,
-        long deleted = 0)
+        string name, long? stored, long uptimeMs = 1, NumberRun run = default, long deleted = 0)
     {
         _node.Connect(name);
         var (link, id) = (_node.Links[^1], 100 + (ulong)_node.Links.Count);
-        var info = ScriptedNodeHarness.InfoOf(name, id, release);
+        var info = ScriptedNodeHarness.InfoOf(name, id);
         link.Ready(info with { Log = stored is null ? 0 : id, Dropped = deleted + (stored ?? 0), Deleted = deleted });
         var checkpoint = new WireReplicationCheckpoint(0, 0, Window / 2).ToBytes(WireReplicationCheckpoint.Size);
         var request = new CatchUpRequest(uptimeMs, []);

@@ -65,22 +65,6 @@ public sealed class StoreRuleComparerTests
         Assert.Equal(copies, replacedValue.CopyCount);
     }
 
-    [Theory]
-    [InlineData(true), InlineData(false)]
-    public void Peer_with_unknown_rules_is_asked_only_if_this_node_stores_the_message_too(bool isStoredHere)
-    {
-        var peer = Connect("earlier", "");
-        peer.Capabilities = new ProtocolCapabilities(LinkMessage.Version, LinkFeatures.Disks | LinkFeatures.DiskIds);
-        var message = new PendingPeerCopies(new MessageId(1, 1), position: 0, keyChange: 0)
-        {
-            IsUnstored = !isStoredHere, Size = 1, IsKeyed = false, IsDuplicate = false, RequiredCopies = 1,
-            OverdueAt = 0,
-        };
-        _node.Durability.PeerCopies.Await(message);
-        Assert.Equal(isStoredHere, _node.Pull(peer).Exists(record => record.Type == RecordType.Sync));
-        Assert.Equal(!isStoredHere, message.IsRefusedByAll(_node.State.Peers));
-    }
-
     private static byte[] HeaderOf(string topic) => MessageHeader.Create(default, TopicCodecAndKey.Of(topic, "text"));
 
     private void Append(string topic) =>

@@ -8,14 +8,10 @@ using static FloodActors.Tests.NodeStateHarness;
 namespace FloodActors.Tests.Durability;
 
 /// <summary>
-/// A node answers a <c>Sync</c> request for a topic that it does not store with "missing". The requester here knows
-/// nothing of the node's rules, like one of an earlier release.
+/// A node answers a <c>Sync</c> request for a topic that it does not store with "missing".
 /// </summary>
 public sealed class UnstoredCopyTests
 {
-    private static readonly ProtocolCapabilities Earlier =
-        new(LinkMessage.Version, LinkFeatures.Disks | LinkFeatures.DiskIds);
-
     private NodeStateHarness _node = null!;
     private Peer _peer = null!;
     private ulong _number;
@@ -40,7 +36,7 @@ public sealed class UnstoredCopyTests
         Start(MessageIdMode.Content);
         for (var i = 0; i < 2 * _node.Settings.SeenMaxCount; i++) Receive("prices");
         Assert.Empty(MissingOf([Receive("orders")], []));
-        Assert.Empty(_node.Logged.Warnings);
+        Assert.DoesNotContain(_node.Logged.Warnings, text => text.Contains("'orders'", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -65,9 +61,10 @@ public sealed class UnstoredCopyTests
             settings => settings with { Capacity = 10, MessageId = ids, Topics = ["prices: store = off"] },
             stored: stored ?? new RecoveredState(7, default, Next: 0));
         _peer = _node.Connect("peer");
-        _peer.Capabilities = Earlier;
+        _peer.Capabilities = ProtocolCapabilities.Own;
         _node.Durability.Begin(_peer, peerLog: 9, reportedDeleted: 0);
         _peer.OnCheckpoint(long.MaxValue);
+        _node.ReceiveControl(_peer, new LinkRecord(RecordType.StoreRules, null, default));
     }
 
     private MessageId Receive(string topic)

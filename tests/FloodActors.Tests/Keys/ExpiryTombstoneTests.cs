@@ -28,7 +28,7 @@ public sealed class ExpiryTombstoneTests
             from derived in (Origin[])
             [
                 ExpiryTombstones.FinalAuthorOf(author), ExpiryTombstones.ProvisionalAuthorOf(author),
-                ExpiryTombstones.LegacyAuthorOf(author),
+                LegacyAuthorOf(author),
             ]
             select derived.Incarnation;
 
@@ -41,7 +41,7 @@ public sealed class ExpiryTombstoneTests
         long elapsedMs, bool isSent)
     {
         var value = _node.Set("key", TimeSpan.FromSeconds(10));
-        var author = ExpiryTombstones.LegacyAuthorOf(value.Message.Author);
+        var author = LegacyAuthorOf(value.Message.Author);
 
         Assert.Equal(isSent, IsAnswered(value.Version, author));
         Assert.False(IsAnswered(value.Version - 1, author));
@@ -61,4 +61,8 @@ public sealed class ExpiryTombstoneTests
         var sent = _node.Map.ToSend(_node.Map.EntryOf("t", "key")!, Start.Now);
         Assert.Equal(new ElapsedTimeToLive(0, IsEstimate: true), ElapsedTimeToLive.Of(sent.Header));
     }
+
+    /// <summary>The author of a provisional tombstone, as the stores of earlier builds can hold it.</summary>
+    private static Origin LegacyAuthorOf(Origin author) =>
+        author with { Incarnation = (author.Incarnation >> 32) & ~1UL };
 }

@@ -47,7 +47,7 @@ public sealed class FlowControlWindowGrowthTests
     {
         var full = Linked(latency: 100, new FlowControlMemoryBudget(0));
         Assert.InRange(Utilization(full), 0.15, 0.35);
-        var old = Linked(latency: 100, new FlowControlMemoryBudget(64 << 20), ProtocolCapabilities.Version4);
+        var old = Linked(latency: 100, new FlowControlMemoryBudget(64 << 20), ProtocolCapabilities.None);
         Assert.InRange(Utilization(old), 0.15, 0.35);
         Assert.Equal((CongestionWindow.DefaultBytes, CongestionWindow.DefaultBytes),
             (full.Left.Link.Window, old.Left.Link.Window));

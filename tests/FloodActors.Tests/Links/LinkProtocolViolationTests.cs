@@ -36,15 +36,9 @@ public sealed class LinkProtocolViolationTests : ILinkOutput
     }
 
     [Fact]
-    public void Peer_is_never_sent_a_record_type_or_close_reason_that_it_does_not_support()
-    {
+    public void Peer_is_never_sent_a_record_type_that_it_does_not_support() =>
         Assert.Throws<InvalidOperationException>(
             () => _link.OnRecords([LinkSamples.Control((RecordType)31)], upTo: 1, now: 4));
-        _link.End((LinkEnd)200, "something new");
-        var bye = Assert.IsType<Bye>(_sent[^1]);
-        Assert.Equal((LinkEnd.ProtocolError, "something new"), (bye.Cause, bye.Reason));
-        Assert.Equal((LinkEnd)200, _ended?.Cause);
-    }
 
     [Fact]
     public void Peer_that_exceeds_the_flow_control_window_is_disconnected_with_bounded_memory_use()

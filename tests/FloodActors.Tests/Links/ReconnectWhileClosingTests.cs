@@ -18,7 +18,8 @@ public sealed class ReconnectWhileClosingTests() : TestKit(
 
         // The first link's actor is blocked while it sends its close message (Bye), as could happen on a busy machine.
         var first = CreateTestProbe();
-        var node = LinkSamples.Info("peer", first.Ref.Path.ToString(), incarnation: 7);
+        var node = LinkSamples.Info("peer", first.Ref.Path.ToString(), incarnation: 7)
+            with { Capabilities = ProtocolCapabilities.Probe };
         var held = new CloseBlockingActorRef(first.Ref, ((ExtendedActorSystem)Sys).Provider, ending, ended);
         flood.Actor.Tell(new LinkLetter(new Hello(1, LinkMessage.Version, node)), held);
         var welcome = (Welcome)(await first.ExpectMsgAsync<LinkLetter>()).Message;
@@ -52,7 +53,8 @@ public sealed class ReconnectWhileClosingTests() : TestKit(
         using var ending = new ManualResetEventSlim();
         var held = new CloseBlockingActorRef(probe.Ref, ((ExtendedActorSystem)Sys).Provider, ending, ended);
         var address = probe.Ref.Path.ToString();
-        var node = LinkSamples.Info("peer", address, incarnation: 7);
+        var node = LinkSamples.Info("peer", address, incarnation: 7)
+            with { Capabilities = ProtocolCapabilities.Probe };
         flood.Actor.Tell(new LinkLetter(new Hello(1, LinkMessage.Version, node)), held);
         var welcome = (Welcome)(await probe.ExpectMsgAsync<LinkLetter>()).Message;
         var oldLink = await probe.WatchAsync(probe.LastSender);

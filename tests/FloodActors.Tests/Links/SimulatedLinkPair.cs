@@ -132,7 +132,7 @@ internal sealed class SimulatedLinkPair
 
         public NodeHandshakeInfo Info { get; set; } = LinkSamples.Info(name, name, incarnation, pair.Settings) with
         {
-            Capabilities = pair._room is null ? ProtocolCapabilities.Version4 : ProtocolCapabilities.Own,
+            Capabilities = pair._room is null ? ProtocolCapabilities.None : ProtocolCapabilities.Own,
         };
 
         public LinkState Link { get; set; } = null!;

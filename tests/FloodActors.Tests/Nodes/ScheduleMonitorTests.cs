@@ -7,15 +7,10 @@ using FloodActors.Wire;
 
 namespace FloodActors.Tests.Nodes;
 
-/// <summary>What a node reports about its schedule as stores of this and of earlier releases come and go.</summary>
+/// <summary>What a node reports about its schedule as other stores come and go.</summary>
 public sealed class ScheduleMonitorTests
 {
     private static readonly TimeSpan Grace = TimeSpan.FromMilliseconds(ScheduleMonitor.RestartGraceMs);
-
-    private static readonly ProtocolCapabilities Earlier = ProtocolCapabilities.Own with
-    {
-        Features = ProtocolCapabilities.Own.Features & ~(LinkFeatures.Schedule | LinkFeatures.StoreRules),
-    };
 
     private readonly ScriptedNodeHarness _node = new(stored: new RecoveredState(7, default, Next: 0));
 
@@ -27,24 +22,9 @@ public sealed class ScheduleMonitorTests
     public void Only_store_has_no_unreplicated_messages_even_with_a_client()
     {
         Schedule();
-        Link("client", Earlier, hasStore: false);
+        Link("client", hasStore: false);
         Assert.Equal((1, 0), (Monitor.Measure()!.Waiting, Monitor.Measure()!.Unreplicated));
         Assert.Empty(Monitor.DescribeStorageProblems());
-    }
-
-    [Fact]
-    public void Messages_beside_earlier_stores_are_unreplicated_unless_a_current_store_may_be_restarting()
-    {
-        Schedule();
-        Link("old", Earlier);
-        Assert.Equal(1, Monitor.Measure()!.Unreplicated);
-        Assert.Contains("the peer old", Assert.Single(Monitor.DescribeStorageProblems()));
-
-        Unlink(Link("new"), LinkEnd.Leaving);
-        Assert.Equal(0, Monitor.Measure()!.Unreplicated);
-        Assert.Empty(Monitor.DescribeStorageProblems());
-        _node.Advance(Grace);
-        Assert.Single(Monitor.DescribeStorageProblems());
     }
 
     [Theory]
@@ -52,7 +32,7 @@ public sealed class ScheduleMonitorTests
     public void Only_messages_since_the_loss_of_a_store_are_unreplicated(LinkEnd cause, int unreplicated)
     {
         Schedule();
-        Unlink(Link("new"), cause);
+        Unlink(Link("other"), cause);
         Schedule();
         Assert.Equal(unreplicated, Monitor.Measure()!.Unreplicated);
         Assert.Empty(Monitor.DescribeStorageProblems());
@@ -61,19 +41,15 @@ public sealed class ScheduleMonitorTests
     }
 
     [Fact]
-    public void Overdue_message_names_an_earlier_peer_instead_of_the_clock()
+    public void Overdue_message_names_the_clock()
     {
         Schedule(DateTimeOffset.UnixEpoch.AddSeconds(-1));
-        Link("new");
+        Link("other");
         _node.Advance(TimeSpan.FromMinutes(1));
         Schedule(DateTimeOffset.MinValue);
         Assert.Equal(60, Monitor.Measure()!.Overdue.TotalSeconds, tolerance: 0.1);
         _node.Advance(TimeSpan.FromSeconds(61));
         Assert.Contains("clock", Monitor.DescribeMessageProblem(_node.At.WallTicks));
-
-        Link("hub", Earlier, hasStore: false);
-        Assert.Contains("upgrade the peer hub", Monitor.DescribeMessageProblem(_node.At.WallTicks));
-        Assert.DoesNotContain("clock", Monitor.DescribeMessageProblem(_node.At.WallTicks));
     }
 
     private void Schedule(DateTimeOffset? dueAt = null)
@@ -90,9 +66,9 @@ public sealed class ScheduleMonitorTests
     }
 
     /// <summary>Links a peer, which completes the initial sync and acknowledges everything.</summary>
-    private ScriptedPeerLink Link(string name, ProtocolCapabilities? speaks = null, bool hasStore = true)
+    private ScriptedPeerLink Link(string name, bool hasStore = true)
     {
-        var info = ScriptedNodeHarness.InfoOf(name, ++_number, speaks) with { Log = hasStore ? _number : 0 };
+        var info = ScriptedNodeHarness.InfoOf(name, ++_number) with { Log = hasStore ? _number : 0 };
         Assert.Null(_node.Hello(info, session: _number));
         var link = _node.Links[^1];
         link.Ready(info);

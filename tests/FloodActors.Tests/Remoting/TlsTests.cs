@@ -49,46 +49,6 @@ public class TlsTests : IDisposable
         await AssertStillLinks(node);
     }
 
-    [Fact]
-    public virtual async Task Protocol_version_4_peer_is_not_redialled_while_it_is_shutting_down()
-    {
-        await using var node = TestNode.Start("node", $"{FloodRemoting.Config()}\n{_tls}");
-        var preconnect = DialResultRegistry.Of(node.System).Preconnect;
-        Assert.NotNull(preconnect);
-        var connections = TransportFastPath.Of(node.System).Connections;
-        var clock = new ManualClock();
-        connections.Clock = clock;
-        var parent = (ActorRefWithCell)node.Flood.Actor;
-        List<IActorRef> links;
-        Address address;
-        await using (var other = TestNode.Start("other", $"{FloodRemoting.Config()}\n{_tls}"))
-        {
-            address = other.System.OwnAddress();
-            Assert.Equal(new Connected("other"), await node.Flood.ConnectAsync(other.Address).Soon());
-            links = [.. parent.Children];
-        }
-        await Eventually.Holds(() => node.Events.OfType<PeerDisconnected>().Any(), "the peer has left");
-        // A link records the peer's real version when its actor stops, which would undo the version that is set below.
-        await Eventually.Holds(() => !parent.Children.Intersect(links).Any(), "the link's actor has stopped");
-        Assert.Equal(TimeSpan.Zero, connections.RemainingShutdownTime(address));
-        var link = ((ExtendedActorSystem)node.System).Provider.ResolveActorRef($"{address}{Flood.DefaultPath}/$a");
-        await Eventually.Holds(
-            () =>
-            {
-                connections.RemoveLink(link, ProtocolCapabilities.Version4);
-                return connections.RemainingShutdownTime(address) > TimeSpan.Zero;
-            },
-            "the peer has announced its shutdown");
-
-        using var port = new NonTlsTcpServer(port: address.Port!.Value);
-        var attempt = preconnect(address)!;
-        await Eventually.Holds(() => clock.HasTimer || attempt.IsCompleted, "the attempt waits or has ended");
-        Assert.False(attempt.IsCompleted);
-        Assert.Equal(0, port.Connections);
-        clock.Now += RemoteConnectionRegistry.ShutdownTime;
-        await Eventually.Holds(() => port.Connections > 0, "the port is dialled again");
-    }
-
     [Fact, Trait("Tier", "Integration")]
     public async Task Repeatedly_dialling_a_port_that_never_responds_leaks_no_connections()
     {

@@ -5,12 +5,10 @@ namespace FloodActors.Tests.Replication;
 /// <summary>Checks how a relay handles the deadlines of addressed messages.</summary>
 public sealed class AddressedMessageRelayTests
 {
-    private const LinkFeatures Current = LinkFeatures.Addressed | LinkFeatures.RelayDeadlines;
-
     private readonly NodeHarness _node = new();
     private readonly FakeRemotePeer _sender;
 
-    public AddressedMessageRelayTests() => _sender = _node.Link("sender", 2, Current);
+    public AddressedMessageRelayTests() => _sender = _node.Link("sender", 2, isNode: true);
 
     [Fact]
     public void Deadline_matches_the_golden_bytes()
@@ -22,21 +20,9 @@ public sealed class AddressedMessageRelayTests
     }
 
     [Fact]
-    public void Peer_of_an_earlier_release_gets_the_message_without_its_deadline()
-    {
-        var next = LinkBusyPeer(LinkFeatures.Addressed);
-        Relay(next, 1, new(3000, 2000, IsRetry: false));
-
-        var record = Assert.Single(Drain(next, afterMs: 0));
-
-        Assert.Equal(RecordType.Addressed, record.Type);
-        Assert.Equal(MessageFor(next, 1, hop: 2), record.Control.ToArray());
-    }
-
-    [Fact]
     public void Relay_deducts_its_wait_and_ignores_copies_only_while_the_message_waits()
     {
-        var next = LinkBusyPeer(Current);
+        var next = LinkBusyPeer();
         Relay(next, 1, new(3000, 2000, IsRetry: false));
         Relay(next, 1, new(3000, 2000, IsRetry: true));
         Drain(next, afterMs: 1500);
@@ -50,7 +36,7 @@ public sealed class AddressedMessageRelayTests
     [Theory, InlineData(false, 0), InlineData(true, 10)]
     public void Expiry_sheds_late_messages_unless_a_retry_has_expired(bool isRetry, int expected)
     {
-        var next = LinkBusyPeer(Current);
+        var next = LinkBusyPeer();
         Relay(next, 1, new(3000, 500, isRetry));
         for (var i = 0; i < 10; i++) Relay(next, 2 + i, new(3000, 3000, IsRetry: false));
 
@@ -61,9 +47,9 @@ public sealed class AddressedMessageRelayTests
         new AddressedRecord(hop, [1, 2, next.Link.NodeId], $"{number}", new byte[5000]).Encode();
 
     /// <summary>Links a peer that has an unacknowledged batch, and therefore no demand.</summary>
-    private FakeRemotePeer LinkBusyPeer(LinkFeatures features)
+    private FakeRemotePeer LinkBusyPeer()
     {
-        var peer = _node.Link("next", 3, features);
+        var peer = _node.Link("next", 3, isNode: true);
         _node.Serve();
         peer.IsStuck = true;
         _sender.Receive(new LinkRecord(RecordType.Addressed, null, MessageFor(peer, 0)));

@@ -148,10 +148,10 @@ public sealed class InitialSyncTests
     }
 
     [Fact]
-    public void Sync_with_an_old_protocol_peer_ends_after_a_quiet_period_instead_of_a_CaughtUp_record()
+    public void Sync_with_a_probe_ends_after_a_quiet_period_instead_of_a_CaughtUp_record()
     {
         var node = new ScriptedNodeHarness(WithPeers("there"));
-        node.Links[0].Ready(ScriptedNodeHarness.InfoOf("there", 9, ProtocolCapabilities.Version4));
+        node.Links[0].Ready(ScriptedNodeHarness.InfoOf("there", 9, ProtocolCapabilities.Probe));
         node.Links[0].AckAll();
         Assert.Empty(node.Links[0].Sent);
         Assert.Empty(CaughtUpPeers(node));

@@ -14,9 +14,6 @@ public sealed class KeyExpiryReplicationTests
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
     private static readonly RecoveredState EmptyStore = new(1, default, Next: 0);
 
-    private static readonly ProtocolCapabilities WithoutReissues =
-        ProtocolCapabilities.Own with { Features = ProtocolCapabilities.Own.Features & ~LinkFeatures.Reissues };
-
     private ulong _nodes;
 
     [Fact]
@@ -38,7 +35,7 @@ public sealed class KeyExpiryReplicationTests
     }
 
     [Fact]
-    public void Key_expires_on_its_publisher_when_an_older_release_sends_an_expiry_tombstone_without_the_TTL()
+    public void Key_expires_on_its_publisher_when_an_old_store_supplies_an_expiry_tombstone_without_the_TTL()
     {
         var author = Node();
         var id = SetFor(author, "session", Hour);
@@ -188,64 +185,51 @@ public sealed class KeyExpiryReplicationTests
 
     [Theory]
     [InlineData(false), InlineData(true)]
-    public void Wrong_clock_removes_no_value_from_a_peer_that_cannot_reissue(bool isEvicted)
+    public void Wrong_clock_removes_no_value_from_a_peer_even_if_the_tombstone_was_evicted(bool isEvicted)
     {
-        var (earlier, stopped) = (Node(), Node(stored: EmptyStore));
-        var id = SetFor(earlier, "session", Hour);
-        Synchronize(earlier, stopped);
+        var (healthy, stopped) = (Node(), Node(stored: EmptyStore));
+        var id = SetFor(healthy, "session", Hour);
+        Synchronize(healthy, stopped);
         var restarted = Restart(stopped, downtime: 2 * Hour);
         if (isEvicted)
             for (var i = 0; restarted.State.Keys.EntryOf("t", "session") is not null; i++)
                 Set(restarted, $"cart{i}", null);
+        restarted.State.KeyReplicator.Reconciler.MinKeysForDigest = int.MaxValue; // Synchronize exchanges no digests
 
-        Synchronize(restarted, earlier, WithoutReissues);
+        Synchronize(restarted, healthy);
         Assert.Equal("x", Value(restarted, "session"));
-        Synchronize(Restart(restarted, downtime: Minute), earlier, WithoutReissues);
+        Synchronize(Restart(restarted, downtime: Minute), healthy);
 
-        Assert.Equal(id, earlier.State.Keys.LatestOf("t", "session")?.Id);
+        Assert.True(ValueReissues.IsSameWrite(id, healthy.State.Keys.LatestOf("t", "session")!.Id));
     }
 
     [Fact]
-    public void Peer_that_cannot_reissue_gets_the_original_id_of_a_value_that_was_reissued_twice()
+    public void Peer_corrects_the_estimated_age_of_a_reissued_value()
     {
-        var (author, restarted, relay, earlier) = (Node(), Node(stored: EmptyStore), Node(), Node());
-        var id = SetFor(author, "session", Hour);
-        Synchronize(author, restarted);
-        for (var i = 0; i < 2; i++) Synchronize(restarted = Restart(restarted, downtime: 2 * Hour), author);
-        Synchronize(restarted, relay);
-        Assert.Equal(id.High + 4, relay.State.Keys.LatestOf("t", "session")?.Id.High);
+        var (healthy, restarted) = (Node(), Node(stored: EmptyStore));
+        SetFor(healthy, "session", Hour);
+        Synchronize(healthy, restarted);
+        Synchronize(restarted = Restart(restarted, downtime: 2 * Hour), healthy);
 
-        Synchronize(relay, earlier, WithoutReissues);
-
-        Assert.Equal(id, earlier.State.Keys.LatestOf("t", "session")?.Id);
-    }
-
-    [Fact]
-    public void Peer_that_cannot_reissue_corrects_the_estimated_age_of_a_reissued_value()
-    {
-        var (earlier, restarted) = (Node(), Node(stored: EmptyStore));
-        SetFor(earlier, "session", Hour);
-        Synchronize(earlier, restarted);
-        Synchronize(restarted = Restart(restarted, downtime: 2 * Hour), earlier, WithoutReissues);
-
-        Synchronize(restarted = Restart(restarted, downtime: 55 * Minute), earlier, WithoutReissues);
+        Synchronize(restarted = Restart(restarted, downtime: 55 * Minute), healthy);
         restarted.Advance(10 * Minute);
 
         Assert.Equal("x", Value(restarted, "session"));
     }
 
     [Fact]
-    public void Node_whose_quota_has_no_room_for_a_reissue_keeps_the_value_and_counts_the_refusal()
+    public void Node_whose_quota_is_full_can_reissue_a_value()
     {
         var stopped = Node(stored: EmptyStore);
         SetFor(stopped, "session", Hour);
         var full = new NodeStateHarness(s => s with { KeysMaxBytes = stopped.State.Keys.Bytes }, ++_nodes << 40);
         Synchronize(stopped, full);
 
-        Synchronize(Restart(stopped, downtime: 2 * Hour), full);
+        var restarted = Restart(stopped, downtime: 2 * Hour);
+        Synchronize(restarted, full);
 
-        Assert.Equal("x", Value(full, "session"));
-        Assert.NotEqual(0, full.State.Counters.KeysFull);
+        Assert.Equal(("x", "x"), (Value(full, "session"), Value(restarted, "session")));
+        Assert.Equal(0, full.State.Counters.KeysFull);
     }
 
     [Fact]
@@ -344,11 +328,11 @@ public sealed class KeyExpiryReplicationTests
     }
 
     /// <summary>Links two nodes, exchanges keys until both have nothing to send, and disconnects them.</summary>
-    private static void Synchronize(NodeStateHarness one, NodeStateHarness other, ProtocolCapabilities? shared = null)
+    private static void Synchronize(NodeStateHarness one, NodeStateHarness other)
     {
         var toOther = one.Connect(other.State.Self.Name, other.State.Self.Incarnation);
         var toOne = other.Connect(one.State.Self.Name, one.State.Self.Incarnation);
-        toOther.Capabilities = toOne.Capabilities = shared ?? ProtocolCapabilities.Own;
+        toOther.Capabilities = toOne.Capabilities = ProtocolCapabilities.Own;
         for (var round = 0; Send(one, toOther, other, toOne) | Send(other, toOne, one, toOther); round++)
             Assert.InRange(round, 0, 5);
         one.State.Disconnect(toOther, keep: false, one.Time.Now);

@@ -64,9 +64,9 @@ public sealed class KeyRouterTests
     }
 
     [Fact]
-    public void Peer_on_the_old_protocol_version_4_is_sent_every_value_without_deferral()
+    public void Probe_is_sent_every_value_without_deferral()
     {
-        _far.Capabilities = ProtocolCapabilities.Version4;
+        _far.Capabilities = ProtocolCapabilities.Probe;
         KeyValueTestHelpers.Set(_node, "k", "1");
         Assert.Equal(["1"], _node.Send(_far));
     }

@@ -34,13 +34,12 @@ internal sealed class NodeHarness : ScriptedNodeDriver
         Serve();
     }
 
-    /// <summary>Establishes an inbound link.</summary>
-    public FakeRemotePeer Link(
-        string name, ulong incarnation, LinkFeatures features = LinkFeatures.None, ulong? session = null)
+    /// <summary>Establishes an inbound link. By default the peer is a probe, which is sent few records.</summary>
+    public FakeRemotePeer Link(string name, ulong incarnation, bool isNode = false, ulong? session = null)
     {
         var info = LinkSamples.Info(name, At(name).Text, incarnation, Settings) with
         {
-            Capabilities = new(LinkMessage.Version, features),
+            Capabilities = isNode ? ProtocolCapabilities.Own : ProtocolCapabilities.Probe,
         };
         var hello = new Hello(session ?? incarnation, LinkMessage.Version, info);
         Node.OnHello(hello, new FakeHandshakeSender(At(name).Text), Time);

@@ -12,8 +12,7 @@ namespace FloodActors.Tests;
 /// </summary>
 internal sealed class ScriptedNodeHarness : ScriptedNodeDriver
 {
-    public ScriptedNodeHarness(
-        FloodSettings? settings = null, ProtocolCapabilities? speaks = null, RecoveredState? stored = null)
+    public ScriptedNodeHarness(FloodSettings? settings = null, RecoveredState? stored = null)
         : base(now: 10_000, random: 1000)
     {
         Settings = settings ?? new FloodSettings();
@@ -22,7 +21,6 @@ internal sealed class ScriptedNodeHarness : ScriptedNodeDriver
         {
             Incarnation = 5,
             Salt = 6,
-            Capabilities = speaks ?? ProtocolCapabilities.Own,
             Stored = stored,
         };
         Node = new Node(setup, this);

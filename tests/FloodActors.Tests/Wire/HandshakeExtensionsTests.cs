@@ -15,9 +15,9 @@ public sealed class HandshakeExtensionsTests
     [MemberData(nameof(Manifests))]
     public void Node_without_extensions_sends_the_version_4_handshake(string manifest)
     {
-        Assert.Equal(ProtocolCapabilities.Version4, LinkSamples.Node.Capabilities);
-        Assert.Equal(Golden(manifest), Convert.ToHexString(Encode(manifest, ProtocolCapabilities.Version4)));
-        Assert.Equal(ProtocolCapabilities.Version4, DecodeCapabilities(manifest, ""));
+        Assert.Equal(ProtocolCapabilities.None, LinkSamples.Node.Capabilities);
+        Assert.Equal(Golden(manifest), Convert.ToHexString(Encode(manifest, ProtocolCapabilities.None)));
+        Assert.Equal(ProtocolCapabilities.None, DecodeCapabilities(manifest, ""));
     }
 
     [Theory]
@@ -86,7 +86,7 @@ public sealed class HandshakeExtensionsTests
     public void Extensions_larger_than_one_kibibyte_are_malformed()
     {
         var full = string.Concat(Enumerable.Repeat("C8 FE " + new string('0', 508), 4));
-        Assert.Equal(ProtocolCapabilities.Version4, DecodeCapabilities("H", full));
+        Assert.Equal(ProtocolCapabilities.None, DecodeCapabilities("H", full));
         Assert.IsType<MalformedLinkMessage>(Decode("H", full + "C8 00"));
     }
 
@@ -107,7 +107,7 @@ public sealed class HandshakeExtensionsTests
             _ => null,
         };
         Assert.NotNull(node);
-        Assert.Equal(LinkSamples.Node, node with { Capabilities = ProtocolCapabilities.Version4 });
+        Assert.Equal(LinkSamples.Node, node with { Capabilities = ProtocolCapabilities.None });
         return node.Capabilities;
     }
 

@@ -19,7 +19,7 @@ public sealed class HeaderExtensionTests
         Assert.Null(Read(own, Record(valid)));
         Assert.All(
             [
-                Read(ProtocolCapabilities.Version4, Record(valid)),
+                Read(ProtocolCapabilities.None, Record(valid)),
                 Read(own, Record(valid[..^1])),
                 Read(own, Record([.. valid, MessageHeader.PaddingTag, 1, 1])),
                 Read(own, Record([.. keyed, .. extension.Span])),

@@ -7,7 +7,6 @@ namespace FloodActors.Tests.Wire;
 public sealed class ProtocolCapabilitiesTests
 {
     private const RecordType UnknownRecordType = (RecordType)63;
-    private const LinkEnd UnknownCause = (LinkEnd)200;
 
     [Fact]
     public void Shared_capabilities_are_the_intersection_of_both_ends()
@@ -16,31 +15,24 @@ public sealed class ProtocolCapabilitiesTests
         var other = new ProtocolCapabilities(5, (LinkFeatures)0b1110);
         Assert.Equal(new ProtocolCapabilities(5, (LinkFeatures)0b0110), newer.SharedWith(other));
         Assert.Equal(newer.SharedWith(other), other.SharedWith(newer));
-        Assert.Equal(ProtocolCapabilities.Version4, newer.SharedWith(ProtocolCapabilities.Version4));
+        Assert.Equal(ProtocolCapabilities.None, newer.SharedWith(ProtocolCapabilities.None));
         Assert.True(newer.Has((LinkFeatures)0b0011));
         Assert.False(newer.Has((LinkFeatures)0b1001));
     }
 
     [Fact]
-    public void Protocol_version_4_supports_no_record_type_or_close_reason_that_was_added_later()
+    public void Peer_without_features_supports_only_the_basic_record_types()
     {
         foreach (var type in Enum.GetValues<RecordType>())
-            Assert.Equal(type <= RecordType.Early, ProtocolCapabilities.Version4.Supports(type));
-        foreach (var cause in Enum.GetValues<LinkEnd>())
-            Assert.Equal(
-                cause <= LinkEnd.Rejected
-                    ? cause : LinkEnd.ProtocolError, ProtocolCapabilities.Version4.ToWireCause(cause));
+            Assert.Equal(type <= RecordType.Early, ProtocolCapabilities.None.Supports(type));
     }
 
     [Fact]
-    public void Current_build_supports_every_defined_record_type_and_close_reason()
+    public void Current_build_supports_every_defined_record_type()
     {
         Assert.All(
             Enum.GetValues<RecordType>(), type => Assert.True(ProtocolCapabilities.Own.Supports(type), $"{type}"));
-        Assert.All(
-            Enum.GetValues<LinkEnd>(), cause => Assert.True(ProtocolCapabilities.Own.Supports(cause), $"{cause}"));
         Assert.False(ProtocolCapabilities.Own.Supports(UnknownRecordType));
-        Assert.Equal(LinkEnd.ProtocolError, ProtocolCapabilities.Own.ToWireCause(UnknownCause));
     }
 
     [Fact]

@@ -35,7 +35,7 @@ public sealed class ReplicationProgressCodecTests
         Assert.Equal(
             [(5, 68), (6, 68), (9, 100), (10, 95)],
             batch.Span.ToArray().Select(entry => (entry.Number, entry.PublishedAtMs(uptimeMs: 100))));
-        Assert.NotNull(Reader(sequenceIds, ProtocolCapabilities.Version4).Read(bytes, new ReceivedBatch()));
+        Assert.NotNull(Reader(sequenceIds, ProtocolCapabilities.None).Read(bytes, new ReceivedBatch()));
     }
 
     [Fact]

@@ -203,7 +203,7 @@ public enum LinkEnd : byte
     /// <summary>The node dialled itself.</summary>
     Self = 9,
 
-    /// <summary>The other side uses an incompatible protocol version.</summary>
+    /// <summary>The other side uses an incompatible protocol version, or one side is too old for the other.</summary>
     Version = 10,
 
     /// <summary>The other side uses a different <c>message-id</c> or <c>content-hash</c> setting.</summary>

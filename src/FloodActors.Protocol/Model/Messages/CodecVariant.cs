@@ -2,12 +2,11 @@ namespace FloodActors;
 
 /// <summary>
 /// Tells apart the codecs that share a name, such as <c>json</c>. The writer records the variant in the message's
-/// header, where nodes of earlier releases ignore it, forward it and store it. An unknown value counts as
-/// <see cref="Other"/>.
+/// header. An unknown value counts as <see cref="Other"/>.
 /// </summary>
 internal enum CodecVariant : byte
 {
-    /// <summary>The header has no variant: an earlier release wrote the message, or the topic is reserved.</summary>
+    /// <summary>The header has no variant: an earlier build stored the message, or the topic is reserved.</summary>
     Unrecorded = 0,
 
     /// <summary>The JSON codec without options, which writes each member as it is declared.</summary>

@@ -271,11 +271,11 @@ public sealed class FloodMessage
         };
 
     /// <summary>Returns a copy of a keyed value with another author, and the id that follows from it.</summary>
-    internal FloodMessage WithAuthor(Origin author, byte[]? header) =>
+    internal FloodMessage WithAuthor(Origin author) =>
         new(new MessageId(author.Incarnation, Id.Low), Encoded, _source with { Author = author }, Position,
             ReceivedTicks)
         {
-            Header = header,
+            Header = Header,
         };
 
     /// <inheritdoc/>

@@ -15,7 +15,7 @@ internal static partial class MessageHeader
 
     /// <summary>
     /// The room for the topic, the key and the fields of the application's headers outside the extension. Any codec,
-    /// the padding and a trace still fit, so that no setting decides whether an earlier release can take a message.
+    /// the padding and a trace still fit, so that no setting decides whether a keyed value's headers fit.
     /// </summary>
     public const int MaxTopicAndHeadersBytes = 256;
 
@@ -28,7 +28,10 @@ internal static partial class MessageHeader
     /// <summary>W3C Trace Context drops longer members first when a trace state is truncated.</summary>
     private const int LongStateMemberLength = 128;
 
-    /// <summary>The room for the age and the original incarnation, which relays add to a value that expires.</summary>
+    /// <summary>
+    /// The room for the fields that relays add to a value that expires: the age, and the original incarnation, which
+    /// the build 7638116e still adds.
+    /// </summary>
     private const int RelayFieldsBytes = 2 + 9 + 2 + 8;
 
     /// <summary>Adds the application's headers. Returns null if they do not fit.</summary>

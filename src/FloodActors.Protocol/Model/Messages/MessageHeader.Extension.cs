@@ -3,9 +3,9 @@ using System.Text;
 namespace FloodActors;
 
 /// <content>
-/// The extension holds what earlier releases have no room for. It is the end of a header, from the first field with
-/// tag 15 or 16, and a long value continues in further fields with the same tag. The fields before the extension are a
-/// complete header for an earlier release, with the same message id. Keyed values have no extension.
+/// The extension holds what does not fit into <see cref="MaxLength"/> bytes. It is the end of a header, from the first
+/// field with tag 15 or 16, and a long value continues in further fields with the same tag. The fields before the
+/// extension are a complete header, with the same message id. Keyed values have no extension.
 /// </content>
 internal static partial class MessageHeader
 {

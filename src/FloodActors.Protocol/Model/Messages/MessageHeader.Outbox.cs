@@ -65,7 +65,7 @@ internal static partial class MessageHeader
 
     /// <summary>
     /// Names the incarnation that writes a row, in the last field. A header without room for the field stays unchanged,
-    /// because the relay of an earlier release does not remove the field, and would reject the row as too long.
+    /// so that every row's header is valid as it is stored.
     /// </summary>
     public static byte[] WithOutboxWriter(byte[] header, ulong incarnation)
     {

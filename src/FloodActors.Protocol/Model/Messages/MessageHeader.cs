@@ -6,8 +6,8 @@ namespace FloodActors;
 
 /// <summary>
 /// The optional header of a message: when it was appended, the trace it belongs to, the application's headers, and its
-/// <see cref="TopicCodecAndKey"/>. Relays change only the age and the original incarnation,
-/// and forward other fields whatever they contain. At most <see cref="MaxLength"/> bytes of fields, and an extension:
+/// <see cref="TopicCodecAndKey"/>. Relays change only the age, and forward other fields whatever they contain. At most
+/// <see cref="MaxLength"/> bytes of fields, and an extension:
 /// <code>
 ///   tag     1 byte: see below; others are ignored, and of two with the same tag the first counts
 ///   length  1 byte
@@ -23,8 +23,7 @@ namespace FloodActors;
 ///             9 lifetime 8, only with a key: big-endian milliseconds until the value expires; see KeyExpiryQueue
 ///            10 age      9, only with a lifetime: big-endian milliseconds (8), and 1 for an estimate; see
 ///                        ElapsedTimeToLive
-///            11 original 8, only with a lifetime: big-endian incarnation that wrote a reissued value; see
-///                        ValueReissues
+///            11 original 8, only with a lifetime: written by earlier builds, and ignored
 ///            12 header   one field for each of the application's headers: the name's length (1), name, value; UTF-8
 ///            13 baggage  the members of the W3C baggage that fit
 ///            14 variant  1, only with a codec: see CodecVariant; not part of the message's identity
@@ -59,7 +58,6 @@ internal static partial class MessageHeader
     internal const byte PaddingTag = 8;
     internal const byte LifetimeTag = 9;
     internal const byte AgeTag = 10;
-    internal const byte OriginalAuthorTag = 11;
     internal const byte VariantTag = 14;
     internal const int VersionLength = 9;
     internal const int LifetimeLength = 8;

@@ -11,9 +11,8 @@ namespace FloodActors;
 ///   codec    length bytes: the name of the codec that encoded the value
 ///   value    the remaining bytes
 /// </code>
-/// The content id covers the header's codec, so a relay cannot add or remove the envelope. Nodes of earlier releases
-/// forward and store these messages, and their subscribers report an unknown codec instead of misreading the bytes.
-/// Text and JSON use <see cref="PayloadPadding"/>, which earlier subscribers can read.
+/// The content id covers the header's codec, so a relay cannot add or remove the envelope. Text and JSON use
+/// <see cref="PayloadPadding"/> instead, which keeps them readable as they are.
 /// </summary>
 internal static class NonceEnvelope
 {

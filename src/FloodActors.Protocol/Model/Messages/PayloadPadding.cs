@@ -7,7 +7,6 @@ namespace FloodActors;
 /// The header states the padding length, and readers strip the padding. A peer could alter that length, but only white
 /// space is ever stripped.
 /// </para>
-/// <para>Older releases forward padded messages and read them with the padding.</para>
 /// </summary>
 internal static class PayloadPadding
 {
@@ -19,7 +18,7 @@ internal static class PayloadPadding
 
     /// <summary>True if trailing white space can be added to this kind of payload.</summary>
     public static bool CanPad(PayloadKind kind, bool hasTopic) =>
-        // JSON without a topic must be canonical, and earlier releases reject any other form.
+        // JSON without a topic must be canonical, because JSON peers compute its content id from that form.
         kind == PayloadKind.Text || (kind == PayloadKind.Json && hasTopic);
 
     /// <summary>Writes the payload, followed by a number as spaces and tabs, lowest bit first.</summary>

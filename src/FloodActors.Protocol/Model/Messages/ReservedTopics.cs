@@ -20,7 +20,7 @@ internal sealed record ReservedTopicLimits(
 /// <remarks>
 /// <para>To add a topic, add a row to <see cref="Known"/>. An older release treats the new topic like an application's
 /// topic, but never penalizes a peer when the validator rejects such a message. Nodes of both releases therefore stay
-/// linked.</para><para>A limit may be raised but not lowered, and must cover what earlier releases send.</para>
+/// linked.</para><para>A limit may be raised but not lowered, and must cover what stores still hold.</para>
 /// </remarks>
 internal static class ReservedTopics
 {

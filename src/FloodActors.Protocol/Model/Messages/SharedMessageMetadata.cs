@@ -25,7 +25,7 @@ internal sealed record SharedMessageMetadata(
 
     /// <summary>
     /// The storage for <see cref="FloodMessage.AgeOnArrival"/>, which a log message keeps as a negative KeyChange. A
-    /// further field would enlarge every key, and earlier releases could not deserialize it.
+    /// further field would enlarge every key, and the build 7638116e could not deserialize it.
     /// </summary>
     public MessageAge AgeOnArrival
     {

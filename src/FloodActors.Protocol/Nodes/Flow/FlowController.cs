@@ -110,9 +110,7 @@ internal sealed class FlowController
         for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
         {
             if (batch.Entries[i] is { Type: RecordType.Pause, Body.Span: [var hops, ..] })
-                Requests.OnRequest(from, hops, PauseRequests.LeaseMs);
-            else if (batch.Entries[i] is { Type: RecordType.Prune, Body.IsEmpty: true })
-                Requests.OnRequest(from, hops: 1, PauseRequests.RenewalMs);
+                Requests.OnRequest(from, hops);
             else if (batch.Entries[i] is { Type: RecordType.Starved, Body: var body })
             {
                 Overload.Reports.OnReport(from, body.Span);

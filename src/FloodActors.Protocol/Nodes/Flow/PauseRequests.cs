@@ -12,7 +12,6 @@ namespace FloodActors.Nodes;
 /// A request travels back only as many links as the messages have crossed. Each relay lowers that number, so forwarded
 /// requests cannot sustain each other in a cycle.
 /// </para>
-/// <para>An earlier release uses a PRUNE record without origins, which it neither forwards nor withdraws.</para>
 /// </summary>
 internal sealed class PauseRequests(FloodState state)
 {
@@ -21,8 +20,8 @@ internal sealed class PauseRequests(FloodState state)
 
     internal const long LeaseMs = 500;
 
-    /// <summary>The interval between renewals, and the lease of an earlier release's request.</summary>
-    internal const long RenewalMs = 100;
+    /// <summary>The interval between renewals.</summary>
+    private const long RenewalMs = 100;
 
     // The values are classes, because the runtime has no precompiled dictionary for a struct of ours.
     private readonly Dictionary<Peer, ReceivedRequest> _received = [];
@@ -38,21 +37,16 @@ internal sealed class PauseRequests(FloodState state)
     public Peer? Requester => _received.Keys.FirstOrDefault();
 
     /// <summary>Replaces a peer's request. A request with 0 hops is a withdrawal.</summary>
-    public void OnRequest(Peer from, int hops, long leaseMs) => _received[from] = new(hops, state.Shared.Now + leaseMs);
+    public void OnRequest(Peer from, int hops) => _received[from] = new(hops, state.Shared.Now + LeaseMs);
 
     /// <summary>Asks a peer to pause if necessary, after its batch has extended the log from a position.</summary>
     public void OnReceived(Peer from, long position)
     {
         var log = state.Log;
-        if (_reach == 0 || from.IsStream) return;
+        if (_reach == 0 || !from.Capabilities.Supports(RecordType.Pause)) return;
         if (!_sent.TryGetValue(from, out var sent)) _sent[from] = sent = new SentRequest();
         if ((sent.Bytes += log.BytesBetween(position, log.Next)) < MinBytes) return;
         sent.Bytes = 0;
-        if (!from.Capabilities.Supports(RecordType.Pause))
-        {
-            from.Outbox.EnqueueControl(new LinkRecord(RecordType.Prune, null, default));
-            return;
-        }
         var hops = 1;
         for (; position < log.Next; position++) hops = Math.Clamp(log[position].Hops, hops, _reach);
         if (hops <= sent.Hops && state.Shared.Now < sent.RenewAt) return;

@@ -21,10 +21,6 @@ internal sealed class Dialer(NodeServices node)
     /// </summary>
     public const string ReleaseReason = "no longer neighbours among the members";
 
-    /// <summary>The close reasons that mean a release. Earlier versions send a different one for each source.</summary>
-    private static readonly string[] ReleaseReasons =
-        [ReleaseReason, "no longer neighbours", "no longer neighbours in the cluster"];
-
     private readonly List<DialledAddress> _targets = [];
     private bool _isStopped;
 
@@ -156,7 +152,7 @@ internal sealed class Dialer(NodeServices node)
     /// </summary>
     public void OnDisconnectRequested(Link link, string reason) => Remove(
         target => target.IsReachedBy(link) && !target.WasRequestedAfterClose(link)
-            && !(target.IsWantedBy(PeerSource.Application) && ReleaseReasons.Contains(reason)),
+            && !(target.IsWantedBy(PeerSource.Application) && reason == ReleaseReason),
         reason);
 
     /// <summary>Handles a dial that has gone unanswered for a while. Returns true if an event was raised.</summary>

@@ -151,12 +151,10 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
     {
         if (link is not { Target.IsLearned: true, Node: { } peer, Where: var address }) return null;
         var areLabelled = peer.Label.Length > 0 && node.Self.Label.Length > 0;
-        if (areLabelled && peer.Label != node.Self.Label) return null; // LinkAdmissionPolicy refuses the link
+        // LinkAdmissionPolicy refuses these links, with a more exact reason.
+        if (peer.IsTooOld || (areLabelled && peer.Label != node.Self.Label)) return null;
         var wasMet = _met.TryGetValue(address, out var met);
         var isFromAlias = _views.Values.Any(view => view.AdvertisedBySeeds.Contains(address));
-        // An earlier release sends nothing that identifies it after a restart, and must still be able to rejoin. A node
-        // that is known only through an alias is not rejoining.
-        if (!peer.Capabilities.Has(LinkFeatures.SubscriberPositions) && (wasMet || !isFromAlias)) return null;
         if (peer.Incarnation == met.Incarnation || peer.Incarnation == Directory!.IncarnationAt(address)) return null;
         // Equal seeds identify a member that has restarted, except that a service name may exist in every environment.
         // A replica therefore also needs the label, and an address that no other member has advertised.

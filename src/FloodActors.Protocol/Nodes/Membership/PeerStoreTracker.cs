@@ -35,17 +35,13 @@ internal sealed class PeerStoreTracker(NodeServices node, Func<bool> mayHaveEarl
         : _lostAt.Values.Any(IsRecent) || ExpectsEarlierStores ? PeerStoreState.Unreachable
         : PeerStoreState.None;
 
-    /// <summary>True if a linked store keeps the schedule, which an earlier release does not.</summary>
-    public bool IsScheduleCopied =>
-        node.Links.All.Exists(static link => link.Peer is { LogId: not 0, KeepsSchedule: true });
-
     /// <summary>True if the node that owns <paramref name="services"/> has a link to a peer that has a store.</summary>
     public static bool IsAnyLinked(NodeServices services) =>
         services.Links.All.Exists(static link => link.Peer is { LogId: not 0 });
 
     /// <summary>
-    /// When a link to a store that keeps the schedule last ended, and the key change up to which such stores had
-    /// acknowledged everything. The time is null until then.
+    /// When a link to a store last ended, and the key change up to which other stores had acknowledged everything. The
+    /// time is null until then.
     /// </summary>
     public (long? EndedAt, long KeyChange) LastScheduleCopy { get; private set; }
 
@@ -56,12 +52,9 @@ internal sealed class PeerStoreTracker(NodeServices node, Func<bool> mayHaveEarl
     {
         if (peer.LogId == 0) return;
         _hasMetStore = true;
-        if (peer.KeepsSchedule)
-        {
-            var changes = node.State.Keys.Changes;
-            var acked = peer.HasAckedKeys(changes) ? changes : peer.Cursor.InFlight.KeysAcked;
-            LastScheduleCopy = (node.At.Now, Math.Max(acked, LastScheduleCopy.KeyChange));
-        }
+        var changes = node.State.Keys.Changes;
+        var acked = peer.HasAckedKeys(changes) ? changes : peer.Cursor.InFlight.KeysAcked;
+        LastScheduleCopy = (node.At.Now, Math.Max(acked, LastScheduleCopy.KeyChange));
         foreach (var (log, lostAt) in _lostAt)
             if (!IsRecent(lostAt)) _lostAt.Remove(log);
         if (hasLeft) _lostAt.Remove(peer.LogId);

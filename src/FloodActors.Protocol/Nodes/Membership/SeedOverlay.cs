@@ -45,7 +45,6 @@ internal sealed class SeedOverlay
     private long _settledUntil;
     private ChangeStamp _settledStamp;
     private bool _isSettled;
-    private bool _hasLoggedOwnAlias;
 
     /// <summary>Joins the overlay. Called when the node starts.</summary>
     public SeedOverlay(NodeServices node, Dialer dialer)
@@ -148,13 +147,6 @@ internal sealed class SeedOverlay
             if (!linked.Overlaps(name.Replicas) && name.FallsBackToName) _seeds.Add(name.Seed.Text);
             if (name.FindProblem() is { } problem) Members.ReportErrorOnce(name.Seed.Text, problem);
         }
-        if (_hasLoggedOwnAlias) return;
-        var self = _node.Address;
-        if (literals.Find(seed => seed != self.Text && _aliases.Resolve(seed) == self.Text) is not { } alias) return;
-        _hasLoggedOwnAlias = true;
-        _node.Driver.LogInformation(
-            $"The seed {alias} is this node, which announces itself as {self.ShortName(self.Path)}: write that in "
-                + "flood.seeds if nodes of earlier releases must join, because they cannot use any other address");
     }
 
     /// <summary>

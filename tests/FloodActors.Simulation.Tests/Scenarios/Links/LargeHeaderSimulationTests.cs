@@ -3,8 +3,8 @@ namespace FloodActors.Simulation.Tests;
 public sealed class LargeHeaderSimulationTests
 {
     [Theory]
-    [InlineData(1, false), InlineData(2, false), InlineData(3, true), InlineData(4, true), InlineData(5, true)]
-    public void Large_headers_cross_lossy_links_and_are_withheld_only_from_an_earlier_release(int seed, bool isMixed)
+    [InlineData(1), InlineData(2), InlineData(3), InlineData(4), InlineData(5)]
+    public void Large_headers_cross_lossy_links(int seed)
     {
         var random = new Random(seed);
         SimulatedAppend[] appends =
@@ -22,14 +22,12 @@ public sealed class LargeHeaderSimulationTests
             Topology = Topology.Ring(5),
             Settings = new() { MaxFrame = 1024 * seed },
             Network = new() { Loss = 0.03, Duplication = 0.02, Reordering = 0.02 },
-            OldNodes = isMixed ? new HashSet<int> { 0 } : [],
             Appends = appends,
         });
 
         world.Run().Verify();
         Assert.All(world.Alive, node => Assert.Equal(
-            appends.Select(append => (append.Size, Header: append.Headers!["n"]))
-                .Where(sent => !node.IsOldRelease || sent.Header.Length == 0),
+            appends.Select(append => (append.Size, Header: append.Headers!["n"])),
             Enumerable.Range(0, (int)node.Node.State.Log.Next).Select(position => node.Node.State.Log[position])
                 .Select(message => (message.Body.Length, message.Headers["n"])).Order()));
     }

@@ -323,6 +323,7 @@ public sealed class RegressionTests
                 $"x{number}", $"akka.sim://flood@n1:1/flood/x{number}", number + (start << 32), IdMode: 1)
         {
             Window = 60_000, MaxFrame = 60_000, MaxMessageSize = 1 << 20, PeerTimeoutMs = 5000,
+            Capabilities = ProtocolCapabilities.Own,
         });
 
         public bool Arrive(LinkMessage message, ISimNetworkEndpoint from) => true;

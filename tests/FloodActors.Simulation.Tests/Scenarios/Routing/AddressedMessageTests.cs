@@ -57,14 +57,13 @@ public sealed class AddressedMessageTests
         Assert.Equal((true, 100), (dropped > 0, dropped + traffic.Delivered.Count));
     }
 
-    [Theory]
-    [InlineData(false), InlineData(true)]
-    public void Relay_counts_a_message_whose_next_hop_is_unlinked_or_runs_an_earlier_release(bool isLinked)
+    [Fact]
+    public void Relay_counts_a_message_whose_next_hop_is_unlinked()
     {
-        var options = new SimulationOptions { Topology = Topology.Line(4), OldNodes = new HashSet<int> { 2 } };
+        var options = new SimulationOptions { Topology = Topology.Line(4) };
         var world = new SimWorld(options.WithAppends(1, 10, TimeSpan.FromSeconds(2), TimeSpan.Zero));
         var traffic = new AddressedTraffic(world, 1);
-        traffic.Send(atMs: 1000, [0, 1, isLinked ? 2 : 3], 10);
+        traffic.Send(atMs: 1000, [0, 1, 3], 10);
 
         world.Run().Verify();
 

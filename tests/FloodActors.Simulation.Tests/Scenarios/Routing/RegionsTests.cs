@@ -98,13 +98,10 @@ public sealed class RegionsTests
     }
 
     [Fact, Trait("Tier", "Integration")]
-    public void Key_updates_from_distant_nodes_of_an_older_release_cause_no_extra_cross_region_messages()
+    public void Key_updates_from_distant_nodes_cause_no_extra_cross_region_messages()
     {
         var options = RandomSchedule.BetweenRegions(4900073507);
-        // The seed must keep producing this case: one publisher runs an older release, and so does a node in the other
-        // publisher's region.
         Assert.Equal((16, 4, 118), (options.Topology.Nodes, options.Regions, options.Keys.Count));
-        Assert.Equal([2, 8, 15], options.OldNodes.Order());
         Assert.Equal(3 * 59, Simulator.Run(options).Verify().SecondHalf!.Crossings);
     }
 

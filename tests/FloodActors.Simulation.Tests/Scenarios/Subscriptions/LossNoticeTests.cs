@@ -174,18 +174,6 @@ public sealed class LossNoticeTests
         Assert.True(run.Lacking[3] > 0);
     }
 
-    [Theory, InlineData(Content, 0), InlineData(Sequence, 90)]
-    public void Loss_downstream_of_an_older_release_node_is_detected_only_with_sequence_ids(
-        MessageIdMode mode, long missed)
-    {
-        var run = Run(LongCut(mode) with
-        {
-            OldNodes = new HashSet<int> { 1 },
-            Appends = [.. Burst(0, S(1.5), 1, firstValue: 100), .. Burst(0, S(12), 100)],
-        });
-        Assert.Equal([missed, missed], run.Missed[2..]);
-    }
-
     [Theory, InlineData(Content, false), InlineData(Sequence, false), InlineData(Content, true),
         InlineData(Sequence, true)]
     public void Messages_published_before_a_node_started_are_flagged_as_such_despite_relays_and_clock_skew(

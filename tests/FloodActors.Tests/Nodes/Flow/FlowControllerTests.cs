@@ -138,7 +138,7 @@ public sealed class FlowControllerTests
     [Fact]
     public void Node_asks_the_sender_to_pause_until_its_subscriber_is_ignored()
     {
-        var sender = _node.Link("sender", 2, LinkFeatures.PauseRequests);
+        var sender = _node.Link("sender", 2, isNode: true);
         AddStalledSubscriber();
         Receive(sender, mebibytes: 3, hops: 2);
         Assert.Empty(RequestsTo(sender));
@@ -149,12 +149,11 @@ public sealed class FlowControllerTests
     }
 
     [Fact]
-    public void Sender_of_an_earlier_release_is_asked_with_an_empty_prune()
+    public void Probe_is_not_asked_to_pause()
     {
         var sender = _node.Link("sender", 2);
         AddStalledSubscriber();
         Receive(sender, mebibytes: 5, hops: 1);
-        Assert.Contains(new LinkRecord(RecordType.Prune, null, default), sender.Records);
         Assert.Empty(RequestsTo(sender));
     }
 
@@ -162,22 +161,21 @@ public sealed class FlowControllerTests
     [InlineData(1, 5, new int[0]), InlineData(3, 5, new[] { 2, 0 }), InlineData(3, 1, new[] { 1, 0 })]
     public void Relay_forwards_a_request_with_fewer_hops_and_then_its_withdrawal(byte asked, int hops, int[] expected)
     {
-        var (sender, reader) = (_node.Link("sender", 2, LinkFeatures.PauseRequests), _node.Link("reader", 3));
+        var (sender, reader) = (_node.Link("sender", 2, isNode: true), _node.Link("reader", 3));
         reader.Receive(PauseRequest(asked));
         Receive(sender, mebibytes: 1, hops);
         reader.Receive(PauseRequest(0));
         Assert.Equal(expected, RequestsTo(sender));
     }
 
-    [Theory]
-    [InlineData(false), InlineData(true)]
-    public void Request_of_a_peer_pauses_a_fast_publisher_until_it_expires(bool isEarlierRelease)
+    [Fact]
+    public void Request_of_a_peer_pauses_a_fast_publisher_until_it_expires()
     {
-        _node.Link("peer", 2).Receive(isEarlierRelease ? new(RecordType.Prune, null, default) : PauseRequest(1));
+        _node.Link("peer", 2).Receive(PauseRequest(1));
         Publish(mebibytes: 3);
         Assert.True(IsPaced);
 
-        Advance(isEarlierRelease ? PauseRequests.RenewalMs : PauseRequests.LeaseMs);
+        Advance(PauseRequests.LeaseMs);
         Publish(mebibytes: 3);
         Assert.False(IsPaced);
     }

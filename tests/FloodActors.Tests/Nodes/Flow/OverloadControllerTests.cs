@@ -44,7 +44,7 @@ public sealed class OverloadControllerTests
     [InlineData("withdrawn"), InlineData("one node left"), InlineData("expired"), InlineData("node ended")]
     public void Wait_for_reported_nodes_ends(string how)
     {
-        var peer = _node.Link("peer", 2, LinkFeatures.StarvationReports);
+        var peer = _node.Link("peer", 2, isNode: true);
         peer.Receive(Report(100, 101));
         Publish(mebibytes: 2);
         Assert.True(IsWaiting);

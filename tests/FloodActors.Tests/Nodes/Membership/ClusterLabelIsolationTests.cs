@@ -40,11 +40,11 @@ public sealed class ClusterLabelIsolationTests
     }
 
     [Fact]
-    public void Labelled_node_connects_to_an_old_protocol_peer_that_cannot_send_a_label()
+    public void Labelled_node_connects_to_a_probe_which_cannot_send_a_label()
     {
         var node = new ScriptedNodeHarness(Production);
         node.Connect("there");
-        node.Links[0].Ready(ScriptedNodeHarness.InfoOf("there", 9, ProtocolCapabilities.Version4));
+        node.Links[0].Ready(ScriptedNodeHarness.InfoOf("there", 9, ProtocolCapabilities.Probe));
         Assert.True(node.Links[0].IsOpen);
     }
 

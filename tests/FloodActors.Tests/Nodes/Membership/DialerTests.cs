@@ -192,16 +192,15 @@ public sealed class DialerTests
     [Fact]
     public void Link_uses_the_capabilities_common_to_both_ends()
     {
-        var own = new ProtocolCapabilities(5, (LinkFeatures)0b0110);
-        var node = new ScriptedNodeHarness(speaks: own);
-        node.Connect("old");
-        node.Links[0].Ready(ScriptedNodeHarness.InfoOf("old", 9, ProtocolCapabilities.Version4));
-        Assert.Null(
-            node.Hello(ScriptedNodeHarness.InfoOf("new", 10, new ProtocolCapabilities(6, (LinkFeatures)0b0011)), 1));
+        var (own, node) = (ProtocolCapabilities.Own, new ScriptedNodeHarness());
+        node.Connect("probe");
+        node.Links[0].Ready(ScriptedNodeHarness.InfoOf("probe", 9, ProtocolCapabilities.Probe));
+        var later = new ProtocolCapabilities(6, own.Features | (LinkFeatures)(1UL << 63));
+        Assert.Null(node.Hello(ScriptedNodeHarness.InfoOf("later", 10, later), 1));
         node.Links[1].Ready(node.Links[1].Setup.Peer!);
         Assert.Equal(own, node.Links[0].Setup.Self.Capabilities);
-        Assert.Equal(ProtocolCapabilities.Version4, node.Links[0].Link.Peer?.Capabilities);
-        Assert.Equal(new ProtocolCapabilities(5, (LinkFeatures)0b0010), node.Links[1].Link.Peer?.Capabilities);
+        Assert.Equal(ProtocolCapabilities.Probe, node.Links[0].Link.Peer?.Capabilities);
+        Assert.Equal(own, node.Links[1].Link.Peer?.Capabilities);
     }
 
     /// <summary>

@@ -228,9 +228,8 @@ public sealed class FormationTests
     }
 
     [Theory]
-    [InlineData("no longer neighbours", true), InlineData("no longer neighbours in the cluster", true)]
-    [InlineData("disconnected on request", false)]
-    public void Configured_peer_is_redialled_if_an_earlier_release_has_only_released_the_link(string why, bool isLinked)
+    [InlineData("no longer neighbours among the members", true), InlineData("disconnected on request", false)]
+    public void Configured_peer_is_redialled_if_it_has_only_released_the_link(string why, bool isLinked)
     {
         var node = _network.StartReplica(1, new FloodSettings { Peers = ["192.0.2.2:4053"] });
         var peer = _network.StartReplica(2, new FloodSettings());

@@ -13,10 +13,6 @@ internal static class DotNettyTransportSwitch
 public sealed class TlsOnDotNettyTests : TlsTests
 {
     public TlsOnDotNettyTests() => DotNettyTransportSwitch.Begin();
-
-    [Fact(Skip = "Only the socket transport opens a test connection (a preconnect) before Akka dials.")]
-    public override Task Protocol_version_4_peer_is_not_redialled_while_it_is_shutting_down() =>
-        base.Protocol_version_4_peer_is_not_redialled_while_it_is_shutting_down();
 }
 
 /// <inheritdoc cref="DotNettyTransportSwitch"/>

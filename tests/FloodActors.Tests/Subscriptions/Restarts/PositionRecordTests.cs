@@ -23,8 +23,7 @@ public sealed class PositionRecordTests
 
         FakeRemotePeer Link(ulong incarnation)
         {
-            var features = LinkFeatures.Progress | LinkFeatures.Preambles | LinkFeatures.SubscriberPositions;
-            var peer = node.Link("peer", incarnation, features, ++session);
+            var peer = node.Link("peer", incarnation, isNode: true, ++session);
             node.Serve();
             return peer;
         }
