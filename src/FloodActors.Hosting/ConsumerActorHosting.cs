@@ -64,7 +64,7 @@ public static class ConsumerActorHosting
         builder.WithMember<TActor>(flood, $"{topic}/{group}", (node, actor, cancellation) =>
             node.Topic<T>(topic).ConsumeAsync(group, actor, options, cancellation));
 
-    internal static AkkaConfigurationBuilder WithMember<TActor>(
+    private static AkkaConfigurationBuilder WithMember<TActor>(
         this AkkaConfigurationBuilder builder, string floodName, string group,
         Func<Flood, IActorRef, CancellationToken, Task<GroupConsumer>> join)
     {

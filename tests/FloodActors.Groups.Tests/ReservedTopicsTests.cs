@@ -16,7 +16,7 @@ public sealed class ReservedTopicsTests : InFolder
             new FloodCallbacks { OnChange = delivered.Enqueue, OnDrop = delivered.Enqueue }, replay: true);
         var handled = new ConcurrentQueue<int>();
         foreach (var node in new[] { first, second })
-            await node.Orders.ShareAsync("billing", async order =>
+            await node.Orders.ConsumeAsync("billing", async order =>
             {
                 await Task.Yield();
                 handled.Enqueue(order.Value.Number);

@@ -161,7 +161,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         _lifetime?.StopApplication();
         using var timeout = new CancellationTokenSource(DisposalTimeout);
         var members = GroupRegistry.All.Where(member => Floods.Any(flood => flood.Actor.Equals(member.Flood.Actor)))
-            .Select(member => member.StopAsync(abandons: true, timeout.Token));
+            .Select(member => member.StopAsync(timeout.Token));
         await Task.WhenAll(members.Prepend(StopAllAsync(timeout.Token))).ConfigureAwait(false);
         await Task.WhenAll(Floods.Select(flood => flood.DrainSubscriptionsAsync(timeout.Token))).ConfigureAwait(false);
     }

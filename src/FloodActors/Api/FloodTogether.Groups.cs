@@ -63,9 +63,16 @@ public static partial class FloodTogether
     {
         options ??= new ConsumerOptions<T>();
         ThrowIfPattern(topic);
+        LocalActorGuard.ThrowIfRemote(actor, "join the group on its own node");
+        var definition = Define(topic.Flood, topic.Name, group, options.OrderingKeyVersion, options.Quorum);
+        var policy = options.ToPolicy() with
+        {
+            CallsQueueInMailbox = true, MayLoseCalls = new SubscriberMailbox(actor).IsShardRegion,
+        };
+        ShardDropDetector.WarnOfDefaultTimeout(topic.Flood.Log, actor, policy.HandlerTimeoutMs);
+        var handler = new ActorHandler<T>(topic, options.OrderingKey, options.StartFrom, actor, policy);
         return new GroupConsumer(
-            await StartActorAsync(topic, group, actor, options, options.ToPolicy(), context => context, cancellation)
-                .ConfigureAwait(false));
+            await GroupRunner.StartAsync(topic.Flood, definition, policy, handler, cancellation).ConfigureAwait(false));
     }
 
     /// <summary>
@@ -96,9 +103,21 @@ public static partial class FloodTogether
         this Flood flood, string name, Func<SingletonContext, Task> run, SingletonOptions? options = null,
         CancellationToken cancellation = default)
     {
+        ArgumentNullException.ThrowIfNull(flood);
+        ArgumentNullException.ThrowIfNull(run);
         options ??= new SingletonOptions();
-        return await StartSingletonAsync(flood, name, run, options, abandonsOnDispose: true, cancellation)
-            .ConfigureAwait(false);
+        SingletonTask? task = null;
+        var handler = new SingletonHandler(RunRoundAsync, options.HandlerClass ?? NameConflictDetector.ClassOf(run));
+        var runner = await GroupRunner.StartAsync(
+            flood, Define(flood, null, name, "", options.Quorum), new DeliveryPolicy { Backoff = options.Backoff },
+            handler, cancellation).ConfigureAwait(false);
+        return task = new SingletonTask(runner);
+
+        Task RunRoundAsync(SingletonContext context)
+        {
+            task?.OnRoundStarted();
+            return run(context);
+        }
     }
 
     /// <summary>
@@ -164,40 +183,6 @@ public static partial class FloodTogether
             throw new InvalidOperationException(
                 $"A group cannot consume '{topic.Name}', because the name contains a wildcard. Name a single topic; "
                 + "wildcards apply only to SubscribeAsync.");
-    }
-
-    private static async Task<SingletonTask> StartSingletonAsync(
-        Flood flood, string name, Func<SingletonContext, Task> run, SingletonOptions options, bool abandonsOnDispose,
-        CancellationToken cancellation)
-    {
-        ArgumentNullException.ThrowIfNull(flood);
-        ArgumentNullException.ThrowIfNull(run);
-        SingletonTask? task = null;
-        var handler = new SingletonHandler(RunRoundAsync, options.HandlerClass ?? NameConflictDetector.ClassOf(run));
-        var runner = await GroupRunner.StartAsync(
-            flood, Define(flood, null, name, "", options.Quorum), new DeliveryPolicy { Backoff = options.Backoff },
-            handler, cancellation).ConfigureAwait(false);
-        return task = new SingletonTask(runner, abandonsOnDispose);
-
-        Task RunRoundAsync(SingletonContext context)
-        {
-            task?.OnRoundStarted();
-            return run(context);
-        }
-    }
-
-    private static async Task<GroupRunner> StartActorAsync<T>(
-        FloodTopic<T> topic, string group, IActorRef actor, ConsumerOptions<T> options, DeliveryPolicy policy,
-        Func<MessageContext<T>, object> wrap, CancellationToken cancellation)
-    {
-        ArgumentNullException.ThrowIfNull(topic);
-        LocalActorGuard.ThrowIfRemote(actor, "join the group on its own node");
-        var definition = Define(topic.Flood, topic.Name, group, options.OrderingKeyVersion, options.Quorum);
-        policy = policy with { CallsQueueInMailbox = true, MayLoseCalls = new SubscriberMailbox(actor).IsShardRegion };
-        ShardDropDetector.WarnOfDefaultTimeout(topic.Flood.Log, actor, policy.HandlerTimeoutMs);
-        var handler = new ActorHandler<T>(topic, options.OrderingKey, options.StartFrom, actor, policy, wrap);
-        return await GroupRunner.StartAsync(topic.Flood, definition, policy, handler, cancellation)
-            .ConfigureAwait(false);
     }
 
     private static GroupDefinition Define(

@@ -6,11 +6,10 @@ namespace FloodActors;
 public sealed class GroupConsumer : IAsyncDisposable
 {
     private readonly GroupRunner _runner;
-    private readonly bool _abandonsOnDispose;
 
-    internal GroupConsumer(GroupRunner runner, bool abandonsOnDispose = true)
+    internal GroupConsumer(GroupRunner runner)
     {
-        (_runner, _abandonsOnDispose) = (runner, abandonsOnDispose);
+        _runner = runner;
         DeadLetters = new GroupDeadLetterQueue(runner.Flood, runner.Definition.Topic!, runner.Definition.Name);
     }
 
@@ -30,8 +29,8 @@ public sealed class GroupConsumer : IAsyncDisposable
     /// <param name="deadline">
     /// When it fires, the running handlers are cancelled, and other members handle their messages again.
     /// </param>
-    public Task StopAsync(CancellationToken deadline) => _runner.StopAsync(abandons: true, deadline);
+    public Task StopAsync(CancellationToken deadline) => _runner.StopAsync(deadline);
 
     /// <summary>Calls <see cref="StopAsync"/> with a deadline of 30 seconds.</summary>
-    public ValueTask DisposeAsync() => _runner.StopForDisposalAsync(_abandonsOnDispose);
+    public ValueTask DisposeAsync() => _runner.StopForDisposalAsync();
 }

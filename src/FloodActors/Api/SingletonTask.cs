@@ -17,11 +17,9 @@ public sealed class SingletonTask : IAsyncDisposable
 
     private readonly long _joinedAtMs = Environment.TickCount64;
     private readonly GroupRunner _runner;
-    private readonly bool _abandonsOnDispose;
     private volatile bool _hasRunOrStopped;
 
-    internal SingletonTask(GroupRunner runner, bool abandonsOnDispose = true) =>
-        (_runner, _abandonsOnDispose) = (runner, abandonsOnDispose);
+    internal SingletonTask(GroupRunner runner) => _runner = runner;
 
     /// <summary>The task's status. The member with a partition is the one that runs the task.</summary>
     public GroupStatus Status => _runner.Status;
@@ -36,7 +34,7 @@ public sealed class SingletonTask : IAsyncDisposable
     public Task StopAsync(CancellationToken deadline)
     {
         _hasRunOrStopped = true;
-        return _runner.StopAsync(abandons: true, deadline);
+        return _runner.StopAsync(deadline);
     }
 
     /// <summary>Calls <see cref="StopAsync"/> with a deadline of 30 seconds.</summary>
@@ -50,7 +48,7 @@ public sealed class SingletonTask : IAsyncDisposable
                     + "application stops, or register a class with AddFloodSingleton",
                 _runner.Definition.Name);
         _hasRunOrStopped = true;
-        return _runner.StopForDisposalAsync(_abandonsOnDispose);
+        return _runner.StopForDisposalAsync();
     }
 
     internal void OnRoundStarted() => _hasRunOrStopped = true;

@@ -121,7 +121,6 @@ internal sealed class Receiver(Subscriber subscriber)
         {
             MessageContext<OrderBody> context => OnContext(context),
             TopicMessage<OrderBody> message => OnTopicMessage(message),
-            SharedMessage<OrderBody> message => HandleAsync(message.Value, message.Message),
             FloodDelivery<TopicMessage<OrderBody>> one => OnAny(one.Message),
             FloodDelivery<FloodMessage> one => OnAny(one.Message),
             MessageReceived one => OnAny(one.Message),

@@ -15,7 +15,6 @@ public sealed class FormCoverageTests
     private static readonly Type[] s_deliveries =
     [
         typeof(FloodMessage), typeof(FloodEvent), typeof(TopicMessage<>), typeof(MessageContext<>),
-        typeof(SharedMessage<>),
     ];
 
     private static readonly string[] s_exempt =
@@ -29,8 +28,6 @@ public sealed class FormCoverageTests
         "FloodStreamsSettings.DefaultConfig", "FloodPubSub.DefaultConfig",
         // These take the callbacks of Flood.Start, which is drawn.
         "FloodActor.Props", "DiscoveredFlood.Start",
-        // This writes a keyed value, which may be replaced before it is delivered.
-        "FloodTogether.AppendWhileHereAsync",
         // This receives only its own occurrences, which no sender can publish. RecurringJobProcessTests deploys it.
         "FloodRecurringJobHosting.AddFloodRecurringJob",
         // This only chooses the topic and the options of AddFloodConsumer, which is drawn.

@@ -78,22 +78,13 @@ internal static class ReceivingForms
         new Registered("Class", (services, to) =>
             services.AddFloodConsumer<OrderHandler, OrderBody>(to.Subscriber.Topic, to.Name, Consuming)),
         new Called("Actor", to => to.Keep(to.Topic.ConsumeAsync(to.Name, to.Replier(), Consuming))),
-        new Called("ShareAsync(function)", to => to.Keep(to.Topic.ShareAsync(to.Name, to.OnAny, Sharing))),
-        new Called("ShareAsync(actor)", to => to.Keep(to.Topic.ShareAsync(to.Name, to.Replier(), Sharing))),
-        new Called("ShareAsync(token)", to => to.Keep(to.Topic.ShareAsync(to.Name, to.Replier(), Sharing, default))),
         new Configured("WithFloodConsumer", (akka, to) =>
             akka.WithFloodConsumer<OrderActor, OrderBody>(to.Subscriber.Topic, to.Name, Consuming)),
         new Configured("WithFloodConsumer(type)", (akka, to) =>
             akka.WithFloodConsumer<OrderActor, OrderBody>(to.Subscriber.Topic, to.Name, Consuming, OrderBody.Json)),
-        new Configured("WithSharedWork", (akka, to) =>
-            akka.WithSharedWork<OrderActor, OrderBody>(to.Subscriber.Topic, to.Name, Sharing)),
-        new Configured("WithSharedWork(type)", (akka, to) =>
-            akka.WithSharedWork<OrderActor, OrderBody>(to.Subscriber.Topic, to.Name, Sharing, OrderBody.Json)),
     ]);
 
     private static ConsumerOptions<OrderBody> Consuming => new() { OrderingKey = one => one.ToOrder().OrderingKey() };
-
-    private static ShareOptions<OrderBody> Sharing => new() { By = one => one.ToOrder().OrderingKey() };
 
     public static ReceivingForm Of(HandlerKind handler, Consumption consumption) =>
         (consumption switch { Consumption.Plain => Taught, Consumption.Durable => Durable, _ => Group })[(int)handler];

@@ -92,7 +92,7 @@ public sealed class MutatedRecordTests : InFolder
         await node.Orders.AppendAsync(new Order(2, "Ann"));
         await Eventually.Holds(() => handled.Contains(2), "a message is handled after the restart");
 
-        Task JoinAsync() => node.Orders.ShareAsync("billing", order =>
+        Task JoinAsync() => node.Orders.ConsumeAsync("billing", order =>
         {
             handled.Enqueue(order.Value.Number);
             return Task.CompletedTask;

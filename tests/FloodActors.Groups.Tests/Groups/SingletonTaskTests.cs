@@ -40,8 +40,8 @@ public sealed class SingletonTaskTests : InFolder
         var numbers = _runs.Select(run => run.Number).ToList();
         Assert.Equal(numbers.Distinct().Order(), numbers);
 
-        async Task JoinAsync(string name) => shares[name] = await nodes[name].Flood.RunOnOneAsync(
-            "nightly", run => RunAsync(name, run), quorum);
+        async Task JoinAsync(string name) => shares[name] = await nodes[name].Flood.RunSingletonAsync(
+            "nightly", run => RunAsync(name, run), new() { Quorum = quorum ?? [] });
     }
 
     [Fact]
@@ -53,7 +53,7 @@ public sealed class SingletonTaskTests : InFolder
         await Eventually.Holds(() => failing.Status.State == GroupState.Active, "the broken node owns the task");
         await using var healthy = new DurableNode("healthy", Folder, broken).Start();
         await using var task = await healthy.Flood.RunSingletonAsync(
-            "nightly", run => RunAsync("healthy", new OneRun(run.FencingToken, run.Cancellation)));
+            "nightly", run => RunAsync("healthy", run));
 
         await Eventually.Holds(() => Last() == "healthy" && !failing.Status.IsHealthy, "the task has moved");
         Assert.Equal(GroupState.Standby, failing.Status.State);
@@ -92,11 +92,11 @@ public sealed class SingletonTaskTests : InFolder
         lock (_gate) return _runs.Count > 0 ? _runs[^1].Node : null;
     }
 
-    private async Task RunAsync(string node, OneRun run)
+    private async Task RunAsync(string node, SingletonContext run)
     {
         lock (_gate)
         {
-            _runs.Add((node, run.Number));
+            _runs.Add((node, run.FencingToken));
             _most = Math.Max(_most, ++_running);
         }
         await Task.WhenAny(Task.Delay(Timeout.Infinite, run.Cancellation));

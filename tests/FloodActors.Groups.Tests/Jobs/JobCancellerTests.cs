@@ -200,7 +200,7 @@ public sealed class JobCancellerTests
         var id = _node.Publish();
         var call = Assert.Single(_node.Run(Second).Calls);
 
-        _node.Member.CancelCalls(abandons: true);
+        _node.Member.CancelCalls();
         _node.End(call, HandlerCallOutcome.Failed);
 
         Assert.Null(call.JobCancelledAt);

@@ -142,9 +142,9 @@ public sealed class EphemeralKeyTests : InFolder
         await Task.WhenAll(Enumerable.Range(0, topics).Select(async number =>
         {
             var room = node.Flood.Topic($"room.{number}", FloodCodec.Text);
-            await Task.WhenAll(room.AppendWhileHereAsync("here", "ann"), room.AppendWhileHereAsync("here", "bob"));
-            await room.AppendWhileHereAsync("away", "ann");
-            await Assert.ThrowsAnyAsync<ArgumentException>(() => room.AppendWhileHereAsync("here", new('x', 200)));
+            await Task.WhenAll(room.SetEphemeralAsync("ann", "here"), room.SetEphemeralAsync("bob", "here"));
+            await room.SetEphemeralAsync("ann", "away");
+            await Assert.ThrowsAnyAsync<ArgumentException>(() => room.SetEphemeralAsync(new('x', 200), "here"));
             await room.RemoveAsync("ann");
             await room.AppendAsync("permanent", "bob");
         }));
@@ -172,7 +172,7 @@ public sealed class EphemeralKeyTests : InFolder
     private static FloodTopic<string> Users(DurableNode node) => node.Flood.Topic("users", FloodCodec.Text);
 
     private static async Task WriteEphemeral(DurableNode node, string key) =>
-        Assert.IsType<Appended>(await Users(node).AppendWhileHereAsync("here", key));
+        await Users(node).SetEphemeralAsync(key, "here");
 
     private static Task UntilKeysAre(DurableNode node, string keys) => Eventually.HoldsAsync(
         async () => string.Join(' ', (await Users(node).LatestAsync()).Select(user => user.Key).Order()) == keys,

@@ -78,7 +78,7 @@ public sealed class PresenceTests : InFolder
         {
             await node.Flood.WhenConnectedAsync(links);
             // Completes although no node has advertised itself yet.
-            await node.Flood.TellWhenAskedAsync().WaitAsync(Eventually.DefaultTimeout);
+            await node.Flood.EnablePresenceAsync().WaitAsync(Eventually.DefaultTimeout);
         }
 
         IReadOnlyList<FloodNode> nodes = [];

@@ -30,8 +30,7 @@ internal sealed partial class GroupSimulation
         if (job.Calls.Find(earlier => earlier.HasSucceeded) is { } success) CheckRepeatIsExcused(call, success);
         if (!Has(Faults.Overflow) && !job.WasDeadLettered && job.Kind != SimHandlerBehavior.Unreadable
             && PredecessorOf(job) is { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false } previous
-            && previous.Kind != SimHandlerBehavior.Unreadable && !MayBePassed(previous)
-            && !HasExpiredUnseen(previous, call))
+            && previous.Kind != SimHandlerBehavior.Unreadable && !HasExpiredUnseen(previous, call))
             Fail($"{call} overtakes {previous}");
 
         // Attempts that were in flight or unreported at a failure cannot be counted. Neither can those whose record
@@ -40,25 +39,17 @@ internal sealed partial class GroupSimulation
             Faults.Kills | Faults.Partitions | Faults.Freezes | Faults.FatalMessage | Faults.MixedReleases
             | Faults.LostStores | Faults.SlowSync | Faults.Overflow | Faults.ScaleToZero | Faults.Starvation
             | Faults.RejectedAppends;
-        if (!IsRepaired && !Has(Uncounted) && !_policy.DeadLettersOnlyAfterSuccess
+        if (!IsRepaired && !Has(Uncounted)
             && !(job.WasDeadLettered && _policy.RetriesDeadLettersAfterSuccess)
             && job.Calls.Where(SpendsAttempt).Count(
                 earlier => !earlier.Call.IsCancelled || earlier.Call.TimedOutAt is not null) >= _policy.MaxAttempts)
             Fail($"{call} exceeds MaxAttempts = {_policy.MaxAttempts}");
-        if (!IsRepaired && !Has(Uncounted | Faults.SkewedClocks) && !_policy.DeadLettersOnlyAfterSuccess
+        if (!IsRepaired && !Has(Uncounted | Faults.SkewedClocks)
             && job.Calls is [.., { Outcome: HandlerCallOutcome.Postponed, Call.IsCancelled: false } postponed]
             && Now - postponed.EndedAt < RetryAfterMs && !job.HasDelayEnded)
             Fail($"{call} ignores the delay that {postponed} requested");
         if (job.Kind == SimHandlerBehavior.Fatal && job.Calls.Count > 20) Fail($"{job} keeps killing processes");
     }
-
-    /// <summary>
-    /// Whether later messages may overtake the job. The <c>ShareAsync</c> policy allows this once the job has used up
-    /// its attempts, which include one that was recorded just before its process died.
-    /// </summary>
-    private bool MayBePassed(SimWorkMessage job) => _policy.DeadLettersOnlyAfterSuccess
-        && (job.Calls.Count >= _policy.MaxAttempts
-            || job.Calls.Exists(one => one.Call.Attempt >= _policy.MaxAttempts));
 
     /// <summary>
     /// Whether a postponed job reached the caller's node late or never, because a peer's <c>keep-unhandled</c> was up.
@@ -68,8 +59,7 @@ internal sealed partial class GroupSimulation
         && call.Process.Node.Store.Log.Select(stored => stored.Message.Body)
             .FirstOrDefault(body => body == job || body == call.Job) != job;
 
-    private bool IsOutOfOrder(SimWorkMessage? job) =>
-        job is not null && (job.Kind == SimHandlerBehavior.Unreadable || MayBePassed(job));
+    private static bool IsUnreadable(SimWorkMessage? job) => job?.Kind == SimHandlerBehavior.Unreadable;
 
     /// <summary>Whether a process has run, and has been able to link to all others, since the given time.</summary>
     private bool IsUndisturbedSince(SimProcess process, long time) =>
@@ -79,7 +69,7 @@ internal sealed partial class GroupSimulation
     private void CheckNoOverlap(SimHandlerCall call, SimHandlerCall other)
     {
         if (other.Job?.Key != call.Job?.Key || other.Call.IsAbandoned) return;
-        if (other.Job != call.Job && (IsOutOfOrder(call.Job) || IsOutOfOrder(other.Job) || Has(Faults.Overflow)))
+        if (other.Job != call.Job && (IsUnreadable(call.Job) || IsUnreadable(other.Job) || Has(Faults.Overflow)))
             return;
         // A frozen process cannot be stopped. With a quorum, a cut-off or starved one has cancelled its calls.
         var mustHaveCancelled = other.Process.IsStarved && Has(Faults.Quorum);

@@ -142,7 +142,7 @@ internal sealed partial class GroupSimulation
         process.IsLeaving = true;
         process.Enter(member => member.Leave());
         var deadlineMs = Has(Faults.LongJobs) ? 2 * LongJobMs : 10_000;
-        process.After(deadlineMs, () => process.Enter(member => member.CancelCalls(abandons: true)));
+        process.After(deadlineMs, () => process.Enter(member => member.CancelCalls()));
     }
 
     /// <summary>Restarts a node some time after its process has ended, perhaps with another store.</summary>

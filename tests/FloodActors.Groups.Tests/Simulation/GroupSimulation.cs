@@ -193,7 +193,7 @@ internal sealed partial class GroupSimulation
         return Random.Next(4) switch
         {
             0 => policy with { PauseAfterFailures = 6 },
-            1 => policy with { MaxAttempts = 2, DeadLettersOnlyAfterSuccess = true, PauseAfterFailures = 1_000 },
+            1 => policy,
             _ => policy with { MaxAttempts = Random.Next(1, 5), PauseAfterFailures = Random.Next(2) == 0 ? 6 : null },
         };
     }
@@ -259,9 +259,8 @@ internal sealed partial class GroupSimulation
     private SimHandlerBehavior ChooseKind()
     {
         if (Has(Faults.FatalMessage) && _jobs.Count == 20) return SimHandlerBehavior.Fatal;
-        // A message that always fails is generated only if MaxAttempts applies unconditionally. Otherwise it would
-        // never be dead-lettered on an idle queue.
-        var isStrict = _policy is { MaxAttempts: not null, DeadLettersOnlyAfterSuccess: false };
+        // Without MaxAttempts, a message that always fails would never be dead-lettered.
+        var isStrict = _policy.MaxAttempts is not null;
         return Random.Next(40) switch
         {
             0 or 1 => SimHandlerBehavior.Slow,

@@ -32,7 +32,6 @@ public sealed class RegisteredCodecTests
         Assert.Equal(new Invoice(13, "Bob"), context.Value);
         await using var map = await flood.MapAsync<Invoice>("latest");
         Assert.Same(codec, map.Topic.Codec);
-        Assert.Same(codec, ConsumerGroupTopicFactory.Of<Invoice>(flood, "invoices").Codec);
         Assert.Same(FloodCodec.Text, flood.Topic<string>("notes").Codec);
         await host.StopAsync();
     }

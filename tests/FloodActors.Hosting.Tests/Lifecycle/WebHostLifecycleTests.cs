@@ -198,7 +198,7 @@ public sealed class WebHostLifecycleTests : IDisposable
         Task[] waits =
         [
             flood.MapAsync<bool>("flags"), flood.WhenCaughtUpAsync(), flood.WhenConnectedAsync(),
-            flood.ConnectAsync(peer), flood.Topic<string>("a").ShareAsync("workers", _ => Task.CompletedTask),
+            flood.ConnectAsync(peer), flood.Topic<string>("a").ConsumeAsync("workers", _ => Task.CompletedTask),
             flood.Topic<string>("b").ConsumeAsync("workers", _ => Task.CompletedTask),
             flood.RunSingletonAsync("job", _ => Task.CompletedTask),
         ];

@@ -24,7 +24,7 @@ await Journal.CheckAsync("handlers", async () =>
 {
     await publisher.PublishAsync("orders", new Order(17, "Ann"));
     await Journal.ExpectAsync("subscriber 17", "consumer 17", "publish filter", "handler filter", "singleton");
-    await Journal.ExpectAsync("actor Order { Id = 17, Customer = Ann }", "shared work 17");
+    await Journal.ExpectAsync("actor Order { Id = 17, Customer = Ann }");
 });
 await Journal.CheckAsync("scheduling", async () =>
 {
@@ -182,8 +182,7 @@ static async Task<IHost> StartWorkerAsync(string peer)
         .WithFlood<Order>(options => options.Name = "orders")
         .WithDiscoveredFlood<Shop>(options => options.Name = "prices")
         .WithActors((system, actors) => actors.Register<Shipping>(system.ActorOf(Props.Create(() => new Shipping()))))
-        .WithFloodConsumer<Shipping, Order>("orders", "shipping", null, ShopJson.Default.Order, "orders")
-        .WithSharedWork<Shipping, Order>("orders", "packing", null, ShopJson.Default.Order, "orders")).AddFlood();
+        .WithFloodConsumer<Shipping, Order>("orders", "shipping", null, ShopJson.Default.Order, "orders")).AddFlood();
     var host = builder.Build();
     await host.StartAsync();
     var cluster = Akka.Cluster.Cluster.Get(host.Services.GetRequiredService<ActorSystem>());

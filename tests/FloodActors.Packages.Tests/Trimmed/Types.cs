@@ -75,7 +75,6 @@ internal sealed class Shipping : UntypedActor
         Journal.Add(message switch
         {
             MessageContext<Order> context => $"actor {context.Value}",
-            SharedMessage<Order> shared => $"shared work {shared.Value.Id}",
             _ => $"{message}",
         });
         Sender.Tell(Akka.Done.Instance);

@@ -109,7 +109,7 @@ internal sealed class GroupRunner
         }
         catch
         {
-            await runner.StopAsync(abandons: true, new CancellationToken(canceled: true)).ConfigureAwait(false);
+            await runner.StopAsync(new CancellationToken(canceled: true)).ConfigureAwait(false);
             throw;
         }
 
@@ -128,11 +128,10 @@ internal sealed class GroupRunner
     }
 
     /// <summary>
-    /// Leaves the group. Running handler calls may finish until the deadline, and are then cancelled.
+    /// Leaves the group. Running handler calls may finish until the deadline, and are then cancelled. The member then
+    /// stops even if the handlers ignore their cancellation.
     /// </summary>
-    /// <param name="abandons">Whether to stop even if the handlers ignore their cancellation.</param>
-    /// <param name="deadline">Ends the wait for the running handlers.</param>
-    public async Task StopAsync(bool abandons, CancellationToken deadline)
+    public async Task StopAsync(CancellationToken deadline)
     {
         Enter(member => member.Leave());
         // A handler that stops its own member must not wait here, because the stop waits for that handler.
@@ -142,16 +141,16 @@ internal sealed class GroupRunner
 
         void OnDeadline()
         {
-            if (abandons) _copies.OnStopDeadline();
-            Enter(member => member.CancelCalls(abandons));
+            _copies.OnStopDeadline();
+            Enter(member => member.CancelCalls());
         }
     }
 
     /// <summary>Calls <see cref="StopAsync"/> with the deadline that applies to disposal.</summary>
-    public async ValueTask StopForDisposalAsync(bool abandons)
+    public async ValueTask StopForDisposalAsync()
     {
         using var deadline = new CancellationTokenSource(TimeSpan.FromSeconds(30));
-        await StopAsync(abandons, deadline.Token).ConfigureAwait(false);
+        await StopAsync(deadline.Token).ConfigureAwait(false);
     }
 
     /// <inheritdoc cref="MemberGate.Enter"/>
@@ -234,7 +233,7 @@ internal sealed class GroupRunner
 
     private static Func<Task> LeaveGroupsOf(Flood flood) => () => Task.WhenAll(
         GroupRegistry.All.Where(runner => runner.Flood == flood)
-            .Select(runner => runner.StopAsync(abandons: true, CancellationToken.None)));
+            .Select(runner => runner.StopAsync(CancellationToken.None)));
 
     private static async Task<GroupRunner> CreateAsync(
         Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler,
@@ -321,7 +320,7 @@ internal sealed class GroupRunner
     {
         await actor.WatchAsync(_gate.Ended).ConfigureAwait(false);
         _hasActorStopped = true;
-        Enter(member => member.CancelCalls(abandons: true));
+        Enter(member => member.CancelCalls());
     }
 
     private async Task WatchPresenceAsync()

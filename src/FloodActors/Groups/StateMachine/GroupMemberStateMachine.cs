@@ -236,12 +236,11 @@ internal sealed partial class GroupMemberStateMachine
     }
 
     /// <summary>Leaves the group and cancels the running calls, when the shutdown deadline has passed.</summary>
-    /// <param name="abandons">Whether the member stops soon even if the calls ignore their cancellation.</param>
-    public void CancelCalls(bool abandons)
+    public void CancelCalls()
     {
         Leave();
         _calls.CancelAll();
-        if (abandons) _abandonAt ??= _context.Now + _context.Timeouts.HandoverGraceMs;
+        _abandonAt ??= _context.Now + _context.Timeouts.HandoverGraceMs;
     }
 
     /// <summary>

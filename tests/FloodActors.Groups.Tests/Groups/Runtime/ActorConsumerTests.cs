@@ -14,8 +14,8 @@ public sealed class ActorConsumerTests : InFolder
         await using var first = new DurableNode("first", Folder).Start();
         await using var second = new DurableNode("second", Folder, first).Start();
         var (one, other) = (Start(first), Start(second));
-        await first.Orders.ShareAsync("billing", one);
-        await second.Orders.ShareAsync("billing", other);
+        await first.Orders.ConsumeAsync("billing", one);
+        await second.Orders.ConsumeAsync("billing", other);
         await GroupRebalanceWaiter.UntilAllOwnPartitionsAsync(first, second);
         for (var number = 0; number < 50; number++) await first.Orders.AppendAsync(new Order(number, $"{number}"));
         await Eventually.Holds(() => _handled.Count == 50, "all messages are handled");
@@ -89,10 +89,10 @@ public sealed class ActorConsumerTests : InFolder
     {
         await using var node = new DurableNode("one", Folder).Start();
         var actor = node.System.ActorOf(Props.Create(() => new RejoiningConsumerActor(node.Orders)));
-        var share = await node.Orders.ShareAsync("billing", actor);
+        var member = await node.Orders.ConsumeAsync("billing", actor);
 
-        await using var again = await actor.Ask<IAsyncDisposable>(share, Eventually.DefaultTimeout);
-        Assert.NotSame(share, again);
+        await using var again = await actor.Ask<IAsyncDisposable>(member, Eventually.DefaultTimeout);
+        Assert.NotSame(member, again);
     }
 
     [Fact]
@@ -100,11 +100,11 @@ public sealed class ActorConsumerTests : InFolder
     {
         await using var node = new DurableNode("one", Folder).Start();
         var (predecessor, replacement) = (Start(node), Start(node));
-        await node.Orders.ShareAsync("billing", predecessor);
-        await Assert.ThrowsAsync<InvalidOperationException>(() => node.Orders.ShareAsync("billing", replacement));
+        await node.Orders.ConsumeAsync("billing", predecessor);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => node.Orders.ConsumeAsync("billing", replacement));
 
         node.System.Stop(predecessor);
-        await using var share = await node.Orders.ShareAsync("billing", replacement);
+        await using var member = await node.Orders.ConsumeAsync("billing", replacement);
         await node.Orders.AppendAsync(new Order(1, ""));
         await Eventually.Holds(() => _handled.Count == 1, "the replacement handles the message");
     }
@@ -114,10 +114,10 @@ public sealed class ActorConsumerTests : InFolder
     {
         await using var node = new DurableNode("one", Folder).Start();
         var (predecessor, replacement) = (Start(node), Start(node));
-        var joining = node.Orders.ShareAsync("billing", predecessor);
+        var joining = node.Orders.ConsumeAsync("billing", predecessor);
         node.System.Stop(predecessor);
 
-        await using var share = await node.Orders.ShareAsync("billing", replacement);
+        await using var member = await node.Orders.ConsumeAsync("billing", replacement);
         await joining.WaitAsync(Eventually.DefaultTimeout);
         await node.Orders.AppendAsync(new Order(1, ""));
         await Eventually.Holds(() => _handled.Count == 1, "the replacement handles the message");
@@ -140,10 +140,10 @@ public sealed class ActorConsumerTests : InFolder
 
     private sealed class RejoiningConsumerActor : ReceiveActor
     {
-        public RejoiningConsumerActor(FloodTopic<Order> orders) => ReceiveAsync<IAsyncDisposable>(async share =>
+        public RejoiningConsumerActor(FloodTopic<Order> orders) => ReceiveAsync<IAsyncDisposable>(async member =>
         {
-            await share.DisposeAsync();
-            Sender.Tell(await orders.ShareAsync("billing", Self));
+            await member.DisposeAsync();
+            Sender.Tell(await orders.ConsumeAsync("billing", Self));
         });
     }
 
@@ -173,7 +173,7 @@ public sealed class ActorConsumerTests : InFolder
         private readonly HashSet<int> _failed = [];
 
         public FlakyOrderConsumerActor(string node, ConcurrentQueue<(string Node, int Order)> handled) =>
-            Receive<SharedMessage<Order>>(order =>
+            Receive<MessageContext<Order>>(order =>
             {
                 // Every tenth order fails once.
                 if (order.Value.Number % 10 == 0 && _failed.Add(order.Value.Number))

@@ -53,24 +53,6 @@ public sealed class HandlerCallOutcomeTests
         Assert.Empty(node.Member.DeadLetterIds);
     }
 
-    [Theory]
-    [InlineData(false), InlineData(true)]
-    public void DeadLettersOnlyAfterSuccess_waits_for_a_success_and_spares_undecodable_messages(bool isUnreadable)
-    {
-        var failure = isUnreadable ? new HandlerCallResult(HandlerCallOutcome.Unreadable) : Failure;
-        var node = new GroupMemberTestHarness(new() { MaxAttempts = 2, DeadLettersOnlyAfterSuccess = true })
-        {
-            Handler = call => call.Item.Id.Low == 1 ? failure : Success,
-        };
-        node.Publish(keyHash: 1);
-        Assert.Empty(node.Run(20_000).Member.DeadLetterIds);
-
-        // The failing message no longer blocks its ordering key. The second message succeeds, which ends the failing
-        // message's backoff early.
-        node.Publish(keyHash: 1);
-        Assert.Equal(isUnreadable ? 0 : 1, node.Run(200).Member.DeadLetterIds.Count());
-    }
-
     [Fact]
     public void Retry_that_is_due_runs_before_later_messages()
     {
@@ -134,7 +116,7 @@ public sealed class HandlerCallOutcomeTests
     {
         var node = new GroupMemberTestHarness();
         node.Publish();
-        node.Run(2_000).Member.CancelCalls(abandons: true);
+        node.Run(2_000).Member.CancelCalls();
 
         Assert.Equal((true, false), (Assert.Single(node.Calls).IsCancelled, node.Run(500).Member.IsStopped));
         Assert.True(node.Run(1_000).Member.IsStopped);

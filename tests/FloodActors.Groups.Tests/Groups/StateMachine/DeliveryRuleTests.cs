@@ -48,18 +48,6 @@ public sealed class DeliveryRuleTests
     }
 
     [Fact]
-    public void The_policy_of_ShareAsync_dead_letters_a_message_only_after_another_has_succeeded()
-    {
-        var node = new GroupMemberTestHarness(new() { MaxAttempts = 2, DeadLettersOnlyAfterSuccess = true });
-        var poison = node.Publish();
-        node.Handler = call => call.Item.Id == poison ? Failure : Success;
-        Assert.Empty(node.Run(20_000).Member.DeadLetterIds);
-
-        node.Publish();
-        Assert.Equal([poison], node.Run(1_000).Member.DeadLetterIds);
-    }
-
-    [Fact]
     public void A_dead_lettered_message_is_protected_from_retention_until_its_dead_letter_is_replicated()
     {
         var node = new GroupMemberTestHarness(new() { MaxAttempts = 1 })

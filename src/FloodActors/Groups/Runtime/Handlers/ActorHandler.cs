@@ -10,10 +10,9 @@ namespace FloodActors.Groups;
 /// <param name="startFrom">Messages that were published earlier are skipped.</param>
 /// <param name="actor">The actor.</param>
 /// <param name="policy">The member's policy.</param>
-/// <param name="wrap">Creates the message that the actor receives.</param>
 internal sealed class ActorHandler<T>(
-    FloodTopic<T> topic, Func<T, string>? orderingKey, DateTimeOffset startFrom, IActorRef actor, DeliveryPolicy policy,
-    Func<MessageContext<T>, object> wrap) : DecodingGroupHandler<T>(topic, orderingKey, startFrom)
+    FloodTopic<T> topic, Func<T, string>? orderingKey, DateTimeOffset startFrom, IActorRef actor, DeliveryPolicy policy)
+    : DecodingGroupHandler<T>(topic, orderingKey, startFrom)
 {
     private readonly CancellationTokenSource _actorStopped = new();
 
@@ -36,7 +35,7 @@ internal sealed class ActorHandler<T>(
     public override Task InvokeAsync(
         FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation) =>
         AckingActorAdapter.AskAsync(
-            actor, _ => wrap(ContextOf(message!, call, cancellation)), ReplyLimit,
+            actor, _ => ContextOf(message!, call, cancellation), ReplyLimit,
             nameof(ConsumerOptions<T>.HandlerTimeout), _actorStopped.Token, error => call.LastError = error);
 
     /// <summary>Ends all waits for replies.</summary>

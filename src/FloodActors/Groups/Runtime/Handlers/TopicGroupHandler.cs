@@ -30,7 +30,7 @@ internal abstract class TopicGroupHandler(IMessageTypeFilter reader) : GroupHand
     public override TypeSet Types => field ??= TypeSet.Of(ReceivedTypes);
 
     /// <summary>
-    /// The type name for checkpoints, computed as in 0.2.0-main.9, whose group members compare it with their own. It is
+    /// The type name for checkpoints. Members compare it with their own, so its calculation must not change. It is
     /// <c>*</c> unless the codec is a built-in JSON codec, and a base type lists discriminators under a name that is
     /// not also a JSON property of the type.
     /// </summary>
@@ -135,8 +135,8 @@ internal abstract class DecodingGroupHandler<T> : TopicGroupHandler
     }
 
     /// <summary>
-    /// Decodes a JSON string as text or as base64 bytes. Producers written for the old <c>WithSharedWork</c> API may
-    /// still send that format.
+    /// Decodes a JSON string as text or as base64 bytes. Stores of earlier builds hold the messages of text and byte
+    /// topics in that format.
     /// </summary>
     private object? FromJson(ReadOnlySpan<byte> json)
     {

@@ -48,9 +48,6 @@ internal sealed class AttemptLifecycle(
     /// </summary>
     private const long HoldMs = 5_000;
 
-    private readonly Queue<WorkItem> _suspects = new();
-    private int _deadLetteredSinceSuccess;
-
     private DeliveryPolicy Policy => context.Policy;
 
     /// <summary>
@@ -66,7 +63,7 @@ internal sealed class AttemptLifecycle(
         // Blame a crash on the message only if no other message was running at the time.
         var isRefused = history.WasInterrupted
             ? history.Crashes >= (isExhausted ? 1 : Policy.MaxAttempts is null ? MaxCrashes : int.MaxValue)
-            : isExhausted && !Policy.DeadLettersOnlyAfterSuccess;
+            : isExhausted;
         if (!isRefused)
         {
             (retryAt, history.InheritedRetryAt) = (history.InheritedRetryAt, null);
@@ -92,7 +89,6 @@ internal sealed class AttemptLifecycle(
             IsRecorded = runsAlone || attempts.TakeRecordedStart(item), RunsAlone = runsAlone, Sequence = sequence,
             StartedAt = context.Now,
         };
-        if (Policy is { DeadLettersOnlyAfterSuccess: true, MaxAttempts: 1 }) call.SuccessesAtStart = breaker.Successes;
         if (!call.IsRecorded) return call;
         history = attempts.GetOrAdd(item.Id);
         (history.Count, history.State) = (call.Attempt, runsAlone ? AttemptState.StartedAlone : AttemptState.Started);
@@ -172,8 +168,7 @@ internal sealed class AttemptLifecycle(
         if (isUnreadable && (item.Route?.UnhandledType is not { } type || context.Types.IsReceivedElsewhere(type)))
             breaker.OnLocalFailure(item.Id, history, reason, result.Error);
 
-        var hasSucceededSince = breaker.Successes > (history.SuccessesBefore ?? call.SuccessesAtStart);
-        (history.SuccessesBefore, history.LastError) = (breaker.Successes, reason);
+        history.LastError = reason;
         DeliveryAttemptTracker.Describe(history, DeadLetterReason.DescribeInLines(reason, result.Error));
         var delay = result.Outcome == HandlerCallOutcome.Postponed ? result.RetryAfterMs : DelayMs(history.Count);
         if (!context.Definition.IsSingleton)
@@ -185,11 +180,9 @@ internal sealed class AttemptLifecycle(
             var mayBeOutage = result.Outcome is HandlerCallOutcome.Failed or HandlerCallOutcome.Postponed;
             // An automatic retry of a dead letter has a single attempt.
             var isOnlyAttempt = deadLetters.AutomaticRetryOf(item.Id) is not null;
-            if ((isOnlyAttempt || MustDeadLetter(history, result, hasSucceededSince))
+            if ((isOnlyAttempt || result.Outcome == HandlerCallOutcome.Rejected || history.Count >= Policy.MaxAttempts)
                 && TryDeadLetter(item, reason, history.Count, result.Error, mayBeOutage, context.Now - call.StartedAt))
                 return null;
-            if (Policy.DeadLettersOnlyAfterSuccess && history.Count >= Policy.MaxAttempts)
-                Suspect(item, DeadLetterReason.Encode(reason, result.Error), history.Count);
         }
         if (result.Outcome != HandlerCallOutcome.Postponed && !isUnreadable)
         {
@@ -248,11 +241,6 @@ internal sealed class AttemptLifecycle(
             return context.Now + SingletonRoundGapMs;
         }
         outcomes.Complete(item.Id, item.SequenceId, new(MessageOutcomeKind.Succeeded, context.Now - call.StartedAt));
-        // A success shows that there is no outage. Retry some messages that have used up their attempts, so that they
-        // are dead-lettered if they fail again.
-        _deadLetteredSinceSuccess = 0;
-        for (var room = 2L * Policy.MaxConcurrency; room > 0 && _suspects.TryDequeue(out var suspect);)
-            if (context.Queues.Expedite(suspect)) room--;
         return null;
     }
 
@@ -338,23 +326,12 @@ internal sealed class AttemptLifecycle(
         return true;
     }
 
-    private bool MustDeadLetter(AttemptHistory history, HandlerCallResult result, bool hasSucceededSince)
-    {
-        if (result.Outcome == HandlerCallOutcome.Rejected) return true;
-        if (!(history.Count >= Policy.MaxAttempts)) return false;
-        // With DeadLettersOnlyAfterSuccess, dead-letter only a few messages per successful call, because an outage may
-        // have begun since. Never dead-letter an undecodable message, because a later release may be able to read it.
-        return !Policy.DeadLettersOnlyAfterSuccess || (hasSucceededSince
-            && _deadLetteredSinceSuccess < Policy.MaxConcurrency && result.Outcome != HandlerCallOutcome.Unreadable);
-    }
-
     /// <summary>Dead-letters a message. Returns false if the dead-letter queue is full.</summary>
     public bool TryDeadLetter(
         WorkItem item, string reason, int count, Exception? error, bool mayBeOutage, long? durationMs = null)
     {
         if (!item.IsDeadLetterRetry && Policy.KeptDeadLetters is { } kept) Evict(kept);
         if (deadLetters.IsFull && !item.IsDeadLetterRetry) return false;
-        _deadLetteredSinceSuccess++;
         var retry = deadLetters.AutomaticRetryOf(item.Id);
         count += deadLetters.AttemptsOf(item.Id);
         var isSuspected = Policy.RetriesDeadLettersAfterSuccess && mayBeOutage && retry != RetryTrigger.Success;
@@ -376,20 +353,6 @@ internal sealed class AttemptLifecycle(
             + $"with message {oldest}. Raise MaxDeadLetters to keep more";
         context.Driver.Report(new(GroupDiagnosticEventKind.DeadLetterEvicted, text) { Count = evicted.Count });
         foreach (var id in evicted) outcomes.Complete(id, id, new(MessageOutcomeKind.Discarded));
-    }
-
-    private void Suspect(WorkItem item, string storedReason, int count)
-    {
-        context.Queues.Unblock(item);
-        deadLetters.ListAsSuspect(item, storedReason, count);
-        // Remove duplicates from the queue, because the same messages fail repeatedly during a long outage.
-        if (_suspects.Count > 2 * context.Queues.Count)
-        {
-            var distinct = _suspects.Where(suspect => !suspect.IsClosed).Distinct().ToList();
-            _suspects.Clear();
-            distinct.ForEach(_suspects.Enqueue);
-        }
-        _suspects.Enqueue(item);
     }
 
     private long DelayMs(int failedAttempts) => (long)Policy.Backoff.DelayAfter(failedAttempts).TotalMilliseconds;

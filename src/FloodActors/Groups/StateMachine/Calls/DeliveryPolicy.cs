@@ -8,13 +8,6 @@ internal sealed record DeliveryPolicy
     /// <summary>The number of attempts after which a failing message is dead-lettered; null for no limit.</summary>
     public int? MaxAttempts { get; init; }
 
-    /// <summary>
-    /// Enables the lenient dead-lettering of <see cref="ShareOptions{T}.Attempts"/>. After <see cref="MaxAttempts"/>, a
-    /// message stops blocking its ordering key but is still retried. It is dead-lettered only if it fails again after
-    /// another message has succeeded.
-    /// </summary>
-    public bool DeadLettersOnlyAfterSuccess { get; init; }
-
     /// <inheritdoc cref="ConsumerOptions{T}.RetryDeadLettersAfterSuccess"/>
     public bool RetriesDeadLettersAfterSuccess { get; init; }
 

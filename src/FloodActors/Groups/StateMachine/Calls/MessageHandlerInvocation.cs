@@ -42,9 +42,6 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
 
     public long StartedAt { get; set; }
 
-    /// <summary>The member's total of successful calls at the start; null unless this is the only attempt.</summary>
-    public long? SuccessesAtStart { get; set; }
-
     /// <summary>
     /// The monotonic time, in milliseconds, from which the handler timeout is measured. It moves forward to exclude
     /// process freezes and time spent in a handler actor's mailbox.

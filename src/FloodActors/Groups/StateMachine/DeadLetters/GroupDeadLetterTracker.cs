@@ -82,8 +82,8 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     ];
 
     /// <summary>
-    /// Loads an entry from the node's local dead-letter table. The entry may be a message that is still being retried,
-    /// or a dead letter that an older release never replicated.
+    /// Loads an entry from the node's local dead-letter table. In a table that an earlier build wrote, the entry may
+    /// be a message that is still being retried, or a dead letter that was never replicated.
     /// </summary>
     public void Restore(
         MessageId id, string reason, int attempts, long? position, ulong? keyHash, long? sinceUnixMs = null)
@@ -92,19 +92,6 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         entry.SinceUnixMs = sinceUnixMs ?? entry.SinceUnixMs;
         (entry.Reason, entry.Attempts, entry.Position, entry.KeyHash) = (reason, attempts, position, keyHash);
         (entry.HasCopy, entry.IsCopyCurrent, entry.NeedsClassification) = (true, true, true);
-    }
-
-    /// <summary>
-    /// Lists a repeatedly failing message in the node's local dead-letter table. The message is still being retried,
-    /// and other members are not told.
-    /// </summary>
-    public void ListAsSuspect(WorkItem item, string reason, int attempts)
-    {
-        if (_entries.ContainsKey(item.Id)) return;
-        var entry = GetOrAdd(item.Id);
-        (entry.Reason, entry.Attempts, entry.HasFailedHere) = (reason, attempts, true);
-        (entry.Payload, entry.Position) = (item.Payload, item.LogPosition);
-        Copy(entry);
     }
 
     public void OnDeadLettered(WorkDeadLettered record, bool isOwn)
@@ -222,7 +209,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         {
             if (entry.NeedsClassification && !(entry.Position >= admittedUpTo))
             {
-                // The store's dead-letter table also lists messages that are still being retried. An entry restored
+                // The store's dead-letter table can list messages that are still being retried. An entry restored
                 // from it is a real dead letter only if its message is neither finished nor queued for delivery.
                 entry.NeedsClassification = false;
                 if (context.Finished.Contains(entry.Id)) OnFinished(entry.Id, isOwn: true);

@@ -42,12 +42,6 @@ internal sealed class AttemptHistory
     /// <summary>When the latest delay ends on the wall clock. Only the operator's list uses this time.</summary>
     public long NextTryUnixMs { get; set; }
 
-    /// <summary>
-    /// The member's total of successful calls when this message last failed here. It shows whether any other message
-    /// has succeeded since.
-    /// </summary>
-    public long? SuccessesBefore { get; set; }
-
     /// <summary>Whether the latest attempt was started and never ended.</summary>
     public bool WasInterrupted => State is AttemptState.Started or AttemptState.StartedAlone;
 }

@@ -45,8 +45,6 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     private int _stays;
     private bool _isStandbyForStuckCalls;
 
-    public long Successes { get; private set; }
-
     public bool IsOpen => _failing.Count >= context.Policy.PauseAfterFailures;
 
     /// <summary>
@@ -62,7 +60,6 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
         // A call that started before the first failure may only have preceded an outage.
         if (startedAt >= FailingSince)
             Allow(IsOpen ? FirstAttemptsPerSuccess : _failing.Count * FirstAttemptsPerFailure);
-        Successes++;
         // A success shows that the handler works again, so its earlier failures are no longer reported. That does not
         // hold for a singleton task, which can return normally just because its token was cancelled.
         // SingletonFailureTracker decides when such a task works again.
@@ -143,10 +140,8 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     /// </summary>
     public bool MayProbe(bool isRetry)
     {
-        var policy = context.Policy;
         if (!isRetry && _probesAtOnce) return true;
-        if (policy.DeadLettersOnlyAfterSuccess) return isRetry || context.Now - _lastProbeAt >= FirstProbeIntervalMs;
-        var limit = isRetry ? (long)policy.Backoff.Max.TotalMilliseconds : MaxFirstAttemptProbeIntervalMs;
+        var limit = isRetry ? (long)context.Policy.Backoff.Max.TotalMilliseconds : MaxFirstAttemptProbeIntervalMs;
         return context.Now - _lastProbeAt >= Math.Min(limit, FirstProbeIntervalMs << Math.Min(_probes, 20));
     }
 
@@ -179,8 +174,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
             return;
         }
         _probesAtOnce = false;
-        if (!isRetry || !context.Policy.DeadLettersOnlyAfterSuccess)
-            (_lastProbeAt, _probes) = (context.Now, _probes + 1);
+        (_lastProbeAt, _probes) = (context.Now, _probes + 1);
     }
 
     /// <summary>

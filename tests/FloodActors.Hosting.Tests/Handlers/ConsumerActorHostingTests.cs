@@ -8,7 +8,7 @@ using static FloodActors.Hosting.Tests.TestHostHelpers;
 
 namespace FloodActors.Hosting.Tests;
 
-public sealed class SharedWorkHostingTests : InFolder
+public sealed class ConsumerActorHostingTests : InFolder
 {
     [Fact]
     public async Task Registered_actor_receives_the_messages_of_its_consumer_group()
@@ -21,7 +21,7 @@ public sealed class SharedWorkHostingTests : InFolder
             })
             .WithActors((system, registry) => registry.Register<AckingConsumerActor>(
                 system.ActorOf(Props.Create(() => new AckingConsumerActor(handled)))))
-            .WithSharedWork<AckingConsumerActor, string>("orders", "billing", new() { By = order => order }));
+            .WithFloodConsumer<AckingConsumerActor, string>("orders", "billing", new() { OrderingKey = order => order }));
         var orders = host.Services.GetRequiredService<Flood>().Topic<JsonElement>("orders");
         for (var i = 0; i < 10; i++) await orders.AppendAsync(JsonSerializer.SerializeToElement($"{i}")).OrThrow();
         await Eventually.Holds(() => handled.Count == 10, "all ten messages are handled");
@@ -38,9 +38,9 @@ public sealed class SharedWorkHostingTests : InFolder
             {
                 MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(Folder, "flood.db"),
             })
-            .WithActors((system, registry) => registry.Register<ContextActor>(
-                system.ActorOf(Props.Create(() => new ContextActor(received)))))
-            .WithFloodConsumer<ContextActor, string>("orders", "billing", new() { MaxConcurrency = 1 }));
+            .WithActors((system, registry) => registry.Register<NeverAckingActor>(
+                system.ActorOf(Props.Create(() => new NeverAckingActor(received)))))
+            .WithFloodConsumer<NeverAckingActor, string>("orders", "billing", new() { MaxConcurrency = 1 }));
         var flood = host.Services.GetRequiredService<Flood>();
         await flood.Topic<string>("orders").PublishAsync("an order");
         var (value, replyTo) = await received.Task.WaitAsync(Eventually.DefaultTimeout);
@@ -58,7 +58,7 @@ public sealed class SharedWorkHostingTests : InFolder
     {
         var refused = await Assert.ThrowsAnyAsync<Exception>(() => Start(Remote, akka => akka.WithFlood()
             .WithActors((system, registry) => registry.Register<AckingConsumerActor>(system.ActorOf(Props.Empty)))
-            .WithSharedWork<AckingConsumerActor, string>("orders", "billing")));
+            .WithFloodConsumer<AckingConsumerActor, string>("orders", "billing")));
         Assert.Contains("store.path", refused.ToString(), StringComparison.Ordinal);
     }
 
@@ -76,7 +76,7 @@ public sealed class SharedWorkHostingTests : InFolder
                 })
                 .WithActors((system, registry) => registry.Register<NeverAckingActor>(
                     system.ActorOf(Props.Create(() => new NeverAckingActor(received)))))
-                .WithSharedWork<NeverAckingActor, string>("orders", "billing"),
+                .WithFloodConsumer<NeverAckingActor, string>("orders", "billing"),
             services => services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromMinutes(5)));
         var flood = host.Services.GetRequiredService<Flood>();
         await flood.Topic<string>("orders").PublishAsync("an order");
@@ -111,8 +111,8 @@ public sealed class SharedWorkHostingTests : InFolder
                 })
                 .WithActors((system, registry) => registry.Register<NeverAckingActor>(
                     system.ActorOf(Props.Create(() => new NeverAckingActor(received)))))
-                .WithSharedWork<NeverAckingActor, string>(
-                    "orders", "billing", new() { AnswerWithin = TimeSpan.FromHours(1) }),
+                .WithFloodConsumer<NeverAckingActor, string>(
+                    "orders", "billing", new() { HandlerTimeout = TimeSpan.FromHours(1) }),
             services => services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(1)));
         var flood = host.Services.GetRequiredService<Flood>();
         await flood.Topic<string>("orders").PublishAsync("an order");
@@ -125,18 +125,12 @@ public sealed class SharedWorkHostingTests : InFolder
     private sealed class NeverAckingActor : ReceiveActor
     {
         public NeverAckingActor(TaskCompletionSource<(string Value, IActorRef ReplyTo)> received) =>
-            Receive<SharedMessage<string>>(order => received.SetResult((order.Value, Sender)));
-    }
-
-    private sealed class ContextActor : ReceiveActor
-    {
-        public ContextActor(TaskCompletionSource<(string Value, IActorRef ReplyTo)> received) =>
             Receive<MessageContext<string>>(order => received.SetResult((order.Value, Sender)));
     }
 
     private sealed class AckingConsumerActor : ReceiveActor
     {
-        public AckingConsumerActor(ConcurrentQueue<string> handled) => Receive<SharedMessage<string>>(order =>
+        public AckingConsumerActor(ConcurrentQueue<string> handled) => Receive<MessageContext<string>>(order =>
         {
             handled.Enqueue(order.Value);
             Sender.Tell("done");

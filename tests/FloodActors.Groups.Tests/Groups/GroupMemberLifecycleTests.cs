@@ -2,8 +2,8 @@ using System.Collections.Concurrent;
 
 namespace FloodActors.Groups.Tests;
 
-/// <summary>Tests <c>ShareAsync</c>, the older API for joining a consumer group, on real nodes.</summary>
-public sealed class ShareAsyncTests : InFolder
+/// <summary>Members join, leave, die and restart, on real nodes.</summary>
+public sealed class GroupMemberLifecycleTests : InFolder
 {
     private readonly ConcurrentQueue<(string Node, int Order, long Number)> _handled = new();
 
@@ -14,7 +14,7 @@ public sealed class ShareAsyncTests : InFolder
         await using var first = new DurableNode("first", Folder).Start();
         await using var second = new DurableNode("second", Folder, first).Start();
         await using var third = new DurableNode("third", Folder, first).Start();
-        foreach (var node in new[] { first, second, third }) await ShareAsync(node);
+        foreach (var node in new[] { first, second, third }) await JoinAsync(node);
         await GroupRebalanceWaiter.UntilAllOwnPartitionsAsync(first, second, third);
 
         await AppendAsync(first, 0, 300);
@@ -39,16 +39,16 @@ public sealed class ShareAsyncTests : InFolder
     public async Task A_restarted_member_resumes_from_its_checkpoint()
     {
         await using var node = new DurableNode("one", Folder).Start();
-        var share = await ShareAsync(node);
+        var member = await JoinAsync(node);
         await AppendAsync(node, 0, 100);
         await AllAreHandled(100);
-        await share.DisposeAsync();
+        await member.DisposeAsync();
         // These orders wait until the member is back.
         await AppendAsync(node, 100, 50);
         await node.Flood.LeaveAsync();
         await node.Abort();
         node.Start();
-        await ShareAsync(node);
+        await JoinAsync(node);
         await AllAreHandled(150);
         await AppendAsync(node, 150, 10);
         await AllAreHandled(160);
@@ -63,8 +63,8 @@ public sealed class ShareAsyncTests : InFolder
     {
         await using var first = new DurableNode("first", Folder).Start();
         await using var second = new DurableNode("second", Folder, first).Start();
-        var one = await ShareAsync(first);
-        await ShareAsync(second);
+        var one = await JoinAsync(first);
+        await JoinAsync(second);
         var appending = AppendAsync(second, 0, 500);
         await Eventually.Holds(() => _handled.Count > 50, "the members work");
         await one.DisposeAsync();
@@ -81,7 +81,7 @@ public sealed class ShareAsyncTests : InFolder
         await using var node = new DurableNode("one", Folder) { KeepBytes = 1 << 20 }.Start();
         var (read, last) = (0, -1);
         var release = new TaskCompletionSource();
-        await node.Orders.ShareAsync(
+        await node.Orders.ConsumeAsync(
             "deleted",
             async order =>
             {
@@ -90,7 +90,7 @@ public sealed class ShareAsyncTests : InFolder
             },
             new()
             {
-                By = _ =>
+                OrderingKey = _ =>
                 {
                     Interlocked.Increment(ref read);
                     return "one key";
@@ -113,23 +113,23 @@ public sealed class ShareAsyncTests : InFolder
     public async Task A_disposed_member_is_garbage_collected()
     {
         await using var node = new DurableNode("one", Folder).Start();
-        var share = await ShareAndEndAsync(node);
+        var member = await JoinAndLeaveAsync(node);
         await Eventually.Holds(
             () =>
             {
                 GC.Collect();
-                return !share.IsAlive;
+                return !member.IsAlive;
             },
             "the member is collected");
     }
 
     [Fact]
-    public async Task ShareAsync_without_a_store_throws_an_error_that_names_the_setting()
+    public async Task Joining_without_a_store_throws_an_error_that_names_the_setting()
     {
         using var system = Akka.Actor.ActorSystem.Create("plain", "akka { loglevel = OFF, stdout-loglevel = OFF }");
         var orders = Flood.Get(system).Topic("orders", OrderJson.Default.Order);
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => orders.ShareAsync("billing", _ => Task.CompletedTask));
+            () => orders.ConsumeAsync("billing", _ => Task.CompletedTask));
         Assert.Contains("flood.store.path", refused.Message, StringComparison.Ordinal);
     }
 
@@ -143,21 +143,21 @@ public sealed class ShareAsyncTests : InFolder
             Topics = ["orders.kept: store = on", "ord*: may-repeat, store = off"],
         });
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => flood.Topic("orders", OrderJson.Default.Order).ShareAsync("billing", _ => Task.CompletedTask));
+            () => flood.Topic("orders", OrderJson.Default.Order).ConsumeAsync("billing", _ => Task.CompletedTask));
         Assert.Contains("store = off", refused.Message, StringComparison.Ordinal);
         foreach (var stored in new[] { "others", "orders.kept" })
-            await (await flood.Topic(stored, OrderJson.Default.Order).ShareAsync("billing", _ => Task.CompletedTask))
+            await (await flood.Topic(stored, OrderJson.Default.Order).ConsumeAsync("billing", _ => Task.CompletedTask))
                 .DisposeAsync();
         await flood.LeaveAsync();
     }
 
     private static long LostMessagesOf(string group) => ConsumerGroupTests.MetricsOf(group)["flood.subscriber.lost"];
 
-    private async Task<WeakReference> ShareAndEndAsync(DurableNode node)
+    private async Task<WeakReference> JoinAndLeaveAsync(DurableNode node)
     {
-        var share = await ShareAsync(node);
-        await share.DisposeAsync();
-        return new WeakReference(((GroupConsumer)share).Runner);
+        var member = await JoinAsync(node);
+        await member.DisposeAsync();
+        return new WeakReference(member.Runner);
     }
 
     private static async Task AppendAsync(DurableNode node, int from, int count)
@@ -166,14 +166,14 @@ public sealed class ShareAsyncTests : InFolder
             Assert.IsType<Appended>(await node.Orders.AppendAsync(new Order(number, $"customer {number % 20}")));
     }
 
-    private Task<IAsyncDisposable> ShareAsync(DurableNode node) => node.Orders.ShareAsync(
+    private Task<GroupConsumer> JoinAsync(DurableNode node) => node.Orders.ConsumeAsync(
         "billing",
         async order =>
         {
             await Task.Delay(1, order.Cancellation);
-            _handled.Enqueue((node.Flood.Settings.NodeName, order.Value.Number, order.Number));
+            _handled.Enqueue((node.Flood.Settings.NodeName, order.Value.Number, order.FencingToken));
         },
-        new() { By = order => order.Customer });
+        new() { OrderingKey = order => order.Customer });
 
     private Task AllAreHandled(int count) => Eventually.Holds(
         () => _handled.Select(one => one.Order).Distinct().Count() == count, $"{count} orders are handled");

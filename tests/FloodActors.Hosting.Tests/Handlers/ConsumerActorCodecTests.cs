@@ -8,7 +8,7 @@ using static FloodActors.Hosting.Tests.TestHostHelpers;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests which encodings a consumer group without JSON metadata reads.</summary>
-public sealed class SharedWorkCodecTests : InFolder
+public sealed class ConsumerActorCodecTests : InFolder
 {
     [Theory]
     [InlineData("""{"count":"7"}"""), InlineData("""{"count":7}"""), InlineData("""{"Count":7}""")]
@@ -29,7 +29,7 @@ public sealed class SharedWorkCodecTests : InFolder
             })
             .WithActors((system, registry) => registry.Register<CapturingConsumerActor<T>>(
                 system.ActorOf(Props.Create(() => new CapturingConsumerActor<T>(received)))))
-            .WithSharedWork<CapturingConsumerActor<T>, T>("orders", "billing"));
+            .WithFloodConsumer<CapturingConsumerActor<T>, T>("orders", "billing"));
         var orders = host.Services.GetRequiredService<Flood>().Topic<JsonElement>("orders");
         await orders.AppendAsync(JsonElement.Parse(json)).OrThrow();
         await Eventually.Holds(() => received.Task.IsCompleted, "the message is handled");
@@ -47,7 +47,7 @@ public sealed class SharedWorkCodecTests : InFolder
 
     private sealed class CapturingConsumerActor<T> : ReceiveActor
     {
-        public CapturingConsumerActor(TaskCompletionSource<T> received) => Receive<SharedMessage<T>>(order =>
+        public CapturingConsumerActor(TaskCompletionSource<T> received) => Receive<MessageContext<T>>(order =>
         {
             received.TrySetResult(order.Value);
             Sender.Tell("done");
