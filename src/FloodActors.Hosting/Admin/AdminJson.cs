@@ -35,7 +35,7 @@ internal sealed partial class AdminJson : JsonSerializerContext
     public static void WritePauseResult(Utf8JsonWriter json, GroupPauseResult result)
     {
         WriteGroups(json, result.Groups);
-        Write(json, "unsupported", Default.IReadOnlyListString, result.UnsupportedMembers);
+        Write(json, "unsupported", Default.IReadOnlyListString, []);
         Write(json, "unconfirmed", Default.IReadOnlyListString, result.UnconfirmedMembers);
     }
 

@@ -33,7 +33,7 @@ internal static class RecurringJobView
         job.Group.Pause is { } pause ? new(AdminJson.Time(pause.Since), AdminJson.Time(pause.Until)) : null,
         job.Problem, new(job.Registered.Cron, job.Registered.TimeZone),
         job.Override is { Schedule: { } schedule, Since: var since }
-            ? new(schedule.Cron, schedule.TimeZone, AdminJson.Time(since)!, job.UnsupportedMembers) : null,
+            ? new(schedule.Cron, schedule.TimeZone, AdminJson.Time(since)!, []) : null,
         job.IsChangePending);
 }
 

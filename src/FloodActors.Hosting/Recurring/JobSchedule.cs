@@ -99,11 +99,6 @@ internal sealed class JobSchedule
             var start = Max(stored.Last, Min(changedAt, now));
             return new(StartAfter(start), Warning: DescribeOmission(stored, start, now));
         }
-        // An override has turned the job off, but an occurrence of the registered expression has passed. Advance
-        // stored.Last, the time up to which occurrences count as done, to now. An instance with an older release of
-        // FloodActors ignores overrides. If it took over the job and found an old stored.Last, it would treat that
-        // occurrence as missed and run it.
-        if (stored.Definition.IsManual && _registered.NextAfter(stored.Last) <= now) return new(StartAfter(now));
         // The schedule is unchanged. Compute the next occurrence again anyway, because the instance that stored it may
         // have different time zone data.
         var current = StartAfter(stored.Last) with

@@ -22,7 +22,7 @@ public sealed record FloodNode(string Address, string Name)
 
     /// <summary>
     /// The name of the node's application: the host's <c>ApplicationName</c>, or else the name of the entry assembly.
-    /// Null if the node does not advertise itself, or runs an earlier release.
+    /// Null if the node does not advertise itself.
     /// </summary>
     public string? Application { get; init; }
 

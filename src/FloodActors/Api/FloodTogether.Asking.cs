@@ -55,7 +55,7 @@ public static partial class FloodTogether
     /// <param name="answerType">The JSON contract of an answer.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="InvalidOperationException">
-    /// The question is larger than 32 KiB, or than 8 KiB on a path through a node of an earlier release.
+    /// The question is larger than 32 KiB, or than 8 KiB on a path through a node without presence.
     /// </exception>
     public static async Task<FloodAnswers<TAnswer>> AskAllAsync<TQuestion, TAnswer>(
         this Flood flood, string name, TQuestion question, TimeSpan within, JsonTypeInfo<TQuestion> questionType,

@@ -1,6 +1,5 @@
 using FloodActors.Groups.Records;
 
-
 namespace FloodActors;
 
 /// <summary>An operator's pause of a consumer group or singleton task.</summary>
@@ -16,11 +15,6 @@ public sealed record GroupPauseResult
 {
     /// <summary>The status, after the change, of each group or task that had the name.</summary>
     public IReadOnlyList<GroupStatus> Groups { get; init; } = [];
-
-    /// <summary>
-    /// The nodes whose members keep working, because they run a release without pauses. Empty after a resumption.
-    /// </summary>
-    public IReadOnlyList<string> UnsupportedMembers { get; init; } = [];
 
     /// <summary>
     /// The nodes whose members have not confirmed the change, because they are slow, unreachable or have crashed. A

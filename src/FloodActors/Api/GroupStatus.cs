@@ -101,10 +101,10 @@ public sealed record GroupMemberStatus(string Node)
     /// <inheritdoc cref="Presence.GroupMembershipDto.JobSchedule"/>
     internal string? JobSchedule { get; init; }
 
-    /// <summary>The member's successful calls since it started; 0 for a singleton task or an earlier release.</summary>
+    /// <summary>The member's successful calls since it started; 0 for a singleton task.</summary>
     internal long Handled { get; init; }
 
-    /// <summary>The member's failed calls since it started; 0 for a singleton task or an earlier release.</summary>
+    /// <summary>The member's failed calls since it started; 0 for a singleton task.</summary>
     internal long Failed { get; init; }
 }
 

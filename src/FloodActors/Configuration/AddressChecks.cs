@@ -25,14 +25,12 @@ internal static class AddressChecks
     }
 
     /// <summary>
-    /// Logs start-up warnings about ambiguous settings, unknown settings, and an advertised wildcard address such as
-    /// <c>0.0.0.0</c>. No peer can connect to such an address, because Akka.Remote accepts only messages for the exact
-    /// advertised address.
+    /// Logs start-up warnings about ambiguous settings, and an advertised wildcard address such as <c>0.0.0.0</c>. No
+    /// peer can connect to such an address, because Akka.Remote accepts only messages for the exact advertised address.
     /// </summary>
     public static void WarnAboutOwnAddress(ExtendedActorSystem system, string flood)
     {
         AmbiguousDurationWarnings.Warn(system, flood);
-        UnknownKeyWarnings.Warn(system, flood);
         var own = system.Provider.DefaultAddress;
         if (own.Host?.Trim('[', ']') is not ("0.0.0.0" or "::")) return;
         EscapingLogger.For(system, typeof(Flood)).Warning(

@@ -14,9 +14,10 @@ internal static class FloodSettingsReader
             throw new FloodConfigurationException(
                 $"'{UntrustedTextSanitizer.Escape(name)}' cannot name a flood: use letters, digits, '-' and '_'.");
         }
+        string[] open = ["dispatcher", "listener-dispatcher", "cluster", "discovery", "instances"];
         var reference = new HoconReference(
             "FloodActors", FloodExtension.DefaultConfig().GetValue("flood"), "FloodExtension.DefaultConfig()",
-            ["dispatcher", "listener-dispatcher", "cluster", "discovery", "instances", "mailbox"]);
+            HasOwnMailbox(root) ? open : [.. open, "mailbox"]);
         var section = HoconSection.Of(
             root, reference, "flood", name == Flood.DefaultName ? null : $"flood.instances.{name}");
         var settings = new FloodSettings();
@@ -35,7 +36,7 @@ internal static class FloodSettingsReader
     }
 
     /// <summary>False if the application has configured another mailbox type.</summary>
-    public static bool HasOwnMailbox(Config root) =>
+    private static bool HasOwnMailbox(Config root) =>
         root.GetString("flood.mailbox.mailbox-type", "").Split(',')[0].Trim() == typeof(FloodMailbox).FullName;
 
     private static bool IsName(string name) =>

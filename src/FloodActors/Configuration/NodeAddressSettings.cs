@@ -70,9 +70,6 @@ internal static class NodeAddressSettings
                 LenientHoconValues.Bytes(config.GetString(key)) >= 0),
     };
 
-    /// <summary>The names of the settings in <c>akka.remote.dot-netty.tcp.flood</c>.</summary>
-    public static IReadOnlyCollection<string> TransportKeys => Guards.Keys;
-
     /// <summary>Validates the host, the port and the flood-specific settings in Akka.Remote's TCP section.</summary>
     /// <param name="config">The whole configuration.</param>
     /// <param name="sourceOf">Returns the environment variable that supplied a value, or null.</param>
@@ -123,7 +120,9 @@ internal static class NodeAddressSettings
             throw new FloodConfigurationException($"{Path} is wrong: it must be a section, {Path} {{ ... }}.");
         foreach (var key in value.GetObject().Items.Keys)
         {
-            if (Guards.TryGetValue(key, out var guard) && !IsRight(guard.Read, $"{Path}.{key}"))
+            if (!Guards.TryGetValue(key, out var guard))
+                throw HoconSection.UnknownKey(Path, key, "FloodActors", Guards.Keys);
+            if (!IsRight(guard.Read, $"{Path}.{key}"))
                 throw new FloodConfigurationException(
                     $"{Path}.{key} = {config.GetString($"{Path}.{key}", "")} is wrong: it must be {guard.Expected}.");
         }

@@ -170,7 +170,7 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
         string[] nodes = risk is null ? []
             : [.. Unconfirmed.Silent.Union(Unconfirmed.Behind).Order(StringComparer.Ordinal)];
         if (nodes.Length > 0)
-            text += $" Members that are unreachable or run an earlier release may {risk}: {string.Join(", ", nodes)}.";
+            text += $" Members that are unreachable or have not confirmed it may {risk}: {string.Join(", ", nodes)}.";
         return new(outcome, UntrustedTextSanitizer.EscapeMessage(text)) { Status = Status, UnconfirmedMembers = nodes };
     }
 

@@ -91,7 +91,7 @@ internal sealed record JobLookup(
 /// The nodes whose members have answered a query about the job, but have not yet read the command from the log.
 /// </param>
 /// <param name="Silent">
-/// The nodes that are unreachable, have not answered that query, or run an earlier release that cannot answer it.
+/// The nodes that are unreachable, or have not answered that query.
 /// </param>
 internal sealed record UnconfirmedMembers(
     [property: JsonPropertyName("behind")] IReadOnlyList<string> Behind,

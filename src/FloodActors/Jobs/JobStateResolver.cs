@@ -40,8 +40,8 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
     public UnconfirmedMembers FindUnconfirmed()
     {
         // If the job has ended, the reachable members need not confirm anything. They read the log record that reports
-        // the job as finished, and even members of earlier releases then do not start the job. Only an unreachable
-        // member, which may lack that record, can still run the job.
+        // the job as finished, and then do not start the job. Only an unreachable member, which may lack that record,
+        // can still run the job.
         var asked = history.Status.HasEnded ? [] : members;
         var behind = asked.Where(one => history.HasCancellation && one.Report is { KnowsCancellation: false });
         var silent = asked.Where(one => one.Failure is not null).Select(one => one.Node)

@@ -60,11 +60,9 @@ internal static class MemberSurvey
             let report = Array.Find(reports, one => one is not null && IdOf(one) == member.Name)
             select new MemberAnswer(member.Name, node.Name, report, report is null ? failure : null));
 
-        // RunAsync uses the returned tasks as dictionary keys, so each node needs its own task object. This method is
-        // async for that reason, instead of returning one shared completed task for all nodes of earlier releases.
+        // The tasks are keys of a dictionary, so each node needs a task object of its own.
         async Task<(MemberJobReport[]? Reports, string? Failure)> AskAsync(NodeAdvertisement node) =>
-            !node.ControlsJobs ? (null, "runs an earlier release")
-            : await JobResponders.AskAsync(
+            await JobResponders.AskAsync(
                 flood, node, JobResponders.MembersQuery, new JobQuestion(id.ToString(), topic),
                 JobJsonContext.Default.JobQuestion, JobJsonContext.Default.MemberJobReportArray, Timeout, cancellation)
                 .ConfigureAwait(false);

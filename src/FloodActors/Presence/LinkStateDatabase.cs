@@ -100,7 +100,7 @@ internal sealed class LinkStateDatabase(NodeAdvertisement own)
         OnChange(now);
     }
 
-    /// <summary>Withdraws the responders of a peer that has left, because an earlier release does not.</summary>
+    /// <summary>Withdraws the responders of a peer that has left, in case its own withdrawal was lost.</summary>
     public void OnPeerLeft(string address, long now)
     {
         if (_remote.TryGetValue(address, out var node))

@@ -41,7 +41,7 @@ internal sealed record NodeAdvertisement(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool SupportsAddressed { get; init; }
 
-    /// <summary>True if the node's group members answer <see cref="Jobs.RetryingJobResponder.Query"/>.</summary>
+    /// <summary>True if the node has group members. Without it, a node of 7638116e omits their retrying jobs.</summary>
     [JsonPropertyName("listsRetrying")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool ListsRetrying { get; init; }
@@ -59,7 +59,7 @@ internal sealed record NodeAdvertisement(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsLeaving { get; init; }
 
-    /// <summary>The name of the node's application, escaped for logs; null for an earlier release.</summary>
+    /// <summary>The name of the node's application, escaped for logs.</summary>
     [JsonPropertyName("application")]
     public string? Application { get; init => field = value is null ? null : UntrustedTextSanitizer.Escape(value); }
 
@@ -88,8 +88,7 @@ internal sealed record NodeAdvertisement(
             throw new JsonException("'links', 'lost' or 'answers' contains null or an empty string.");
         // Errors and logs quote the name. No node can be configured with control characters in its name.
         if (record.Name.Any(char.IsControl)) record = record with { Name = UntrustedTextSanitizer.Escape(record.Name) };
-        // Drop an invalid application-supplied node description but keep the rest of the advertisement, because earlier
-        // releases publish descriptions without checking them.
+        // An invalid description does not invalidate the rest, without which the node would seem unreachable.
         return record.About is { } about && NodeDescriptionLimits.FindProblem(about, int.MaxValue) is not null
             ? record with { About = null } : record;
     }
@@ -108,16 +107,14 @@ internal readonly record struct GroupMembershipDto(
     [property: JsonPropertyName("isAtWork")] bool IsAtWork)
 {
     /// <summary>
-    /// The start of the operator's pause that the member honours, in Unix milliseconds; 0 if there is none. Null for a
-    /// member of an earlier release, which cannot be paused.
+    /// The start of the operator's pause that the member honours, in Unix milliseconds; 0 if there is none.
     /// </summary>
     [JsonPropertyName("pausedSince")]
     public long? PausedSince { get; init; }
 
     /// <summary>
     /// If the group runs a recurring job, the cron expression and time zone that the application's code on this member
-    /// has registered for the job. Null for other groups. Also null if the member runs an earlier release, in which
-    /// case the member ignores any schedule that an operator sets in place of the one in the code.
+    /// has registered for the job. Null for other groups.
     /// </summary>
     [JsonPropertyName("jobSchedule")]
     public string? JobSchedule { get; init; }

@@ -18,7 +18,7 @@ internal sealed record DirectMessage(
     [property: JsonPropertyName("to")] string[] To,
     [property: JsonPropertyName("name")] string Name)
 {
-    /// <summary>The name of the addressed messages, and the topic that relays messages for earlier releases.</summary>
+    /// <summary>The name of the addressed messages, and the topic that relays them past other nodes.</summary>
     public const string Topic = "$flood.letters";
 
     /// <summary>The codec for direct and relayed messages. It decodes only valid messages.</summary>
@@ -82,11 +82,3 @@ internal sealed record DirectMessage(
             writer.WriteRawValue(value);
     }
 }
-
-/// <summary>The contract of earlier releases, with which tests compare <see cref="DirectMessageCodec"/>.</summary>
-[JsonSerializable(typeof(DirectMessage))]
-[JsonSourceGenerationOptions(
-    PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
-    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
-    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
-internal sealed partial class DirectMessageJsonContext : JsonSerializerContext;

@@ -17,8 +17,8 @@ internal readonly record struct EmbeddedValue(byte[] Body, byte[]? Type);
 /// JSON codec of topics, which preserves fields, tuples and non-public setters.
 /// </summary>
 /// <remarks>
-/// Topics refuse a type that would lose data. Earlier releases accepted such types here, and a value that is only
-/// written or only read may work, so they are converted by plain System.Text.Json with a warning.
+/// Topics refuse a type that would lose data. Here, a value that is only written or only read may work, so such types
+/// are converted by plain System.Text.Json with a warning.
 /// </remarks>
 internal sealed class EmbeddedJsonValueCodec<T>
 {

@@ -7,9 +7,9 @@ using FloodActors.Wire;
 namespace FloodActors.Queries;
 
 /// <summary>
-/// Exchanges direct messages as earlier releases do, for nodes that no addressed message can reach: with peers over
-/// Akka.Remote, and with other nodes by relaying them through the flood. A relayed message is a keyed value that
-/// expires with its request, so nothing remains in logs or stores.
+/// Exchanges direct messages with the nodes that no addressed message can reach, because a node without presence lies
+/// on every path: with peers over Akka.Remote, and with other nodes by relaying them through the flood. A relayed
+/// message is a keyed value that expires with its request, so nothing remains in logs or stores.
 /// </summary>
 internal sealed class FallbackMessageSender
 {
@@ -108,8 +108,8 @@ internal sealed class FallbackMessageSender
             throw new InvalidOperationException(
                 $"The value for '{UntrustedTextSanitizer.Escape(message.Name)}' is too large. "
                 + $"The limit is {AddressedRecord.MaxBodyBytes} bytes, and "
-                + $"{MaxRelayedBytes} bytes for a path through a node of an earlier release. Use a topic for large "
-                + "values.");
+                + $"{MaxRelayedBytes} bytes for a path through a node without presence. Call EnablePresenceAsync on "
+                + "every node, or use a topic for large values.");
         var ttlMs = message.LifetimeMs + 1_000;
         var options = new AppendOptions
         {

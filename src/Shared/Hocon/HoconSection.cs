@@ -156,6 +156,13 @@ internal sealed class HoconSection
         return root.GetConfig(path);
     }
 
+    /// <summary>Creates the error for a misspelt key, which suggests the nearest known key or lists all.</summary>
+    public static FloodConfigurationException UnknownKey(
+        string path, string key, string product, ICollection<string> known) => new(
+        $"{path}.{key} is not a setting of {product}."
+        + (SpellingSuggester.Hint(key, known) is { Length: > 0 } hint
+            ? hint : $" Allowed here: {string.Join(", ", known.Order())}."));
+
     /// <summary>Throws for unknown keys, so that a misspelt key does not silently fall back to the default.</summary>
     private static void RefuseUnknown(string path, HoconValue actual, HoconValue known, HoconReference reference)
     {
@@ -163,14 +170,7 @@ internal sealed class HoconSection
         var keys = known.GetObject().Items;
         foreach (var (key, value) in actual.GetObject().Items)
         {
-            if (!keys.TryGetValue(key, out var twin))
-            {
-                throw new FloodConfigurationException(
-                    $"{path}.{key} is not a setting of {reference.Product}."
-                    + (SpellingSuggester.Hint(key, keys.Keys) is { Length: > 0 } hint
-                        ? hint
-                        : $" Allowed here: {string.Join(", ", keys.Keys.Order())}."));
-            }
+            if (!keys.TryGetValue(key, out var twin)) throw UnknownKey(path, key, reference.Product, keys.Keys);
             RefuseOptional($"{path}.{key}", value);
             if (!twin.IsObject()) continue;
             if (!reference.Open.Contains(key))

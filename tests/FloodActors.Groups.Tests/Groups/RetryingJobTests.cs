@@ -10,16 +10,12 @@ public sealed class RetryingJobTests : InFolder
     private static readonly RetryingQuestion All = new(Limit: 200, Find: "");
 
     [Fact]
-    public async Task List_names_a_member_of_an_earlier_release_and_a_backlog_without_members()
+    public async Task List_names_a_backlog_without_members()
     {
         await using var node = new DurableNode("north", Folder).Start();
         await (await node.Flood.Topic<int>("refunds").ConsumeAsync("idle", _ => Task.CompletedTask)).DisposeAsync();
         await using var consumer = await FailOrdersAsync(node, count: 1);
         await WaitForAsync(node, list => list is { Total: 1, Omissions: [] });
-        var presence = await PresenceService.OfAsync(node.Flood);
-
-        await presence.PublishAsync(own => own with { ListsRetrying = false });
-        await WaitForAsync(node, list => Omits(list, "north runs an earlier release"));
 
         await consumer.DisposeAsync();
         await WaitForAsync(node, list => Omits(list, "it has no reachable member"));

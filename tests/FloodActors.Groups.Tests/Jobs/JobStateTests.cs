@@ -49,7 +49,7 @@ public sealed class JobStateTests
         static AttemptRecord Failure(MessageId id, int count) => new(id, count, AttemptState.Failed, crashes: 0);
     }
 
-    [Theory, InlineData("did not answer within 2 s"), InlineData("runs an earlier release")]
+    [Theory, InlineData("did not answer within 2 s"), InlineData("is stopping")]
     public void State_is_unknown_if_a_silent_member_may_be_the_owner(string failure)
     {
         MemberAnswer silent = new("", "b", null, failure);

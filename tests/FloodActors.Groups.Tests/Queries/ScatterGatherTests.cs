@@ -177,7 +177,7 @@ public sealed class ScatterGatherTests : InFolder
             "position",
             ((int Count, string Owner) question) => Task.FromResult(ReplyWithFieldAndPrivateSetter.Of(question)));
         await responder.Flood.AnswerAsync("null", (string? question) => Task.FromResult(question));
-        // Topics refuse an interface type, but earlier releases accepted it here.
+        // Topics refuse an interface type, but a query accepts it.
         await responder.Flood.AnswerAsync(
             "owner", (int _) => Task.FromResult<IReplyWithOwner>(ReplyWithFieldAndPrivateSetter.Of((1, "Bob"))));
 

@@ -53,8 +53,8 @@ public enum Faults : long
     FatalMessage = 1 << 14,
 
     /// <summary>
-    /// Members start as the earlier release (commit e7dee646), which knows fewer record types, and are upgraded when
-    /// they restart.
+    /// Members start as e7dee646, which defines records format 1 without its optional parts, and are upgraded when they
+    /// restart. This fills the stores with the records that the current members must still read.
     /// </summary>
     MixedReleases = 1 << 15,
 

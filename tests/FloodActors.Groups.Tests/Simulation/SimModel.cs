@@ -213,7 +213,7 @@ internal sealed class SimNode(int index, bool isConsumer)
 
     public bool RunsOldRelease { get; set; }
 
-    /// <summary>Whether the member runs a release that answers probes, but neither asks for nor reports load.</summary>
+    /// <summary>Whether the member neither asks for nor reports load, as a control for work sharing.</summary>
     public bool IgnoresLoad { get; set; }
 
     /// <summary>Replaces the concurrency of the group's policy.</summary>

@@ -99,18 +99,6 @@ public sealed class WorkSharingTests(ITestOutputHelper output)
     }
 
     [Fact]
-    public void Idle_member_of_an_earlier_release_gets_one_job_at_a_time()
-    {
-        var group = new GroupSimulation(seed: 1, Faults.None, [2, 1, 1], node => node.IgnoresLoad = node.Index > 0);
-        var jobs = group.PublishFor(member: 0, count: 5, LongMs);
-
-        group.RunFor(LongMs / 2);
-
-        Assert.Equal([0, 0, 1, 2], jobs.Where(job => job.Calls.Count > 0).Select(NodeOf).Order());
-        Assert.Single(group.SharingViews);
-    }
-
-    [Fact]
     public void Nothing_moves_while_all_members_are_busy_and_each_member_asks_at_most_once()
     {
         var group = new GroupSimulation(seed: 1, Faults.None, [1, 2, 3]);

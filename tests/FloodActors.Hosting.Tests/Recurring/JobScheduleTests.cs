@@ -66,19 +66,6 @@ public sealed class JobScheduleTests
         Assert.Equal(At("01-05 02:00"), Nightly.Adopt(off, At("01-01 00:00"), At("01-05 02:00:30"))!.Schedule.Next);
     }
 
-    [Fact]
-    public void Instance_that_ignores_an_override_does_not_catch_up_on_the_time_for_which_the_job_was_off()
-    {
-        var (start, now) = (At("01-01 00:00"), At("01-05 12:00"));
-        var off = Nightly.With(new(start, new("@manual", "UTC")));
-
-        var stored = off.Adopt(Start(off, "01-01 00:00"), start, At("01-05 02:00"))!.Schedule;
-
-        Assert.Null(off.Adopt(stored, start, now));
-        // An earlier release counts from the stored time, or from its own start if that is later.
-        Assert.Equal(At("01-06 02:00"), Nightly.NextAfter(stored.Last > start ? stored.Last : start));
-    }
-
     [Theory, InlineData("01-05 01:00", true), InlineData("01-05 03:00", false)]
     public void Job_that_learns_late_of_being_turned_on_warns_of_what_it_has_omitted(string turnedOnAt, bool warns)
     {

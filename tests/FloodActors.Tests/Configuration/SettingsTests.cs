@@ -66,6 +66,20 @@ public sealed class SettingsTests
         () => Read("flood.mailbox.foreign-limit = many"), "flood.mailbox.foreign-limit", "whole number");
 
     [Fact]
+    public void Misspelt_key_of_the_mailbox_or_the_transport_is_refused()
+    {
+        AssertConfigurationError(() => Read("flood.mailbox.foreign-limt = 5"), "foreign-limt", "foreign-limit");
+        AssertConfigurationError(
+            () => NodeAddressSettings.Check("akka.remote.dot-netty.tcp.flood.only-dialed = on"),
+            "only-dialed", "only-dialled");
+    }
+
+    [Fact]
+    public void Another_mailbox_type_has_its_own_keys() => Assert.Equal(
+        Read("").Capacity,
+        Read("flood.mailbox { mailbox-type = \"Akka.Dispatch.BoundedMailbox\", mailbox-capacity = 5 }").Capacity);
+
+    [Fact]
     public void More_peer_addresses_than_max_peers_fail_the_start() => AssertConfigurationError(
         () => TestNode.Start("node", configure: s => s with { MaxPeers = 1, Peers = ["127.0.0.1:1", "127.0.0.1:2"] }),
         "flood.peers lists 2 addresses", "flood.max-peers is 1");

@@ -21,11 +21,6 @@ public sealed record RecurringJobInfo(string Name, RecurringJobSchedule Register
     public bool IsChangePending { get; init; }
 
     /// <summary>
-    /// The nodes that ignore the <see cref="Override"/>, because they run an older release of FloodActors.
-    /// </summary>
-    public IReadOnlyList<string> UnsupportedMembers { get; init; } = [];
-
-    /// <summary>
     /// When the next run is due, in UTC; null if the schedule is <c>@manual</c> or no running instance has the job. The
     /// time is in the past if the run is already due, but must wait because the previous run has not finished or the
     /// job is paused.
@@ -50,7 +45,7 @@ public sealed record RecurringJobInfo(string Name, RecurringJobSchedule Register
     internal static RecurringJobInfo Of(RecurringJobStatus job) => new(job.Group.Name, ScheduleOf(job.Registered))
     {
         Override = job.Override?.Schedule is { } schedule ? ScheduleOf(schedule) : null,
-        IsChangePending = job.IsChangePending, UnsupportedMembers = job.UnsupportedMembers,
+        IsChangePending = job.IsChangePending,
         NextRun = job.HasInstances ? job.NextRun : null,
         LastRun = job.LastRun is { } run
             ? new(run.Id.GetValueOrDefault(), run.DueAt, ResultOf(job.Result))

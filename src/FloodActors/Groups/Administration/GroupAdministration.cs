@@ -7,12 +7,11 @@ using FloodActors.Storage;
 namespace FloodActors.Groups;
 
 /// <summary>
-/// Retries and discards a group's dead letters, and deletes the group, on a node that need not run a member. The
-/// FloodActors package loads this type by name.
+/// Retries and discards a group's dead letters, and deletes the group, on a node that need not run a member.
 /// </summary>
 /// <remarks>
-/// A discard is written both as a log record, for members of earlier releases, and as a checkpoint. Only the checkpoint
-/// outlives retention, and so reaches a member that returns later with its own copy of the dead letter.
+/// A discard is written both as a log record, which has its outcome, and as a checkpoint. Only the checkpoint outlives
+/// retention, and so reaches a member that returns later with its own copy of the dead letter.
 /// </remarks>
 internal sealed class GroupAdministration(Flood flood, string topic, string group) : IGroupAdministration
 {

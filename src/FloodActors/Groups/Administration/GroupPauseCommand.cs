@@ -37,17 +37,14 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
         var known = await flood.GetGroupsAsync().ConfigureAwait(false);
         var groups = known.Where(IsSelected).ToList();
         if (groups.Count == 0) throw new KeyNotFoundException(DescribeUnknown(known));
-        var outcomes = await Task.WhenAll(groups.Select(ChangeAsync)).ConfigureAwait(false);
+        var unconfirmed = await Task.WhenAll(groups.Select(ChangeAsync)).ConfigureAwait(false);
         var changed = (await flood.GetGroupsAsync().ConfigureAwait(false)).Where(IsSelected);
         return new GroupPauseResult
         {
             // A singleton task without members is no longer listed once it has been resumed.
             Groups = [.. changed.UnionBy(groups.Select(group => group with { Pause = null }), group => group.Topic)],
-            UnsupportedMembers = Sorted(outcomes.SelectMany(one => one.UnsupportedMembers)),
-            UnconfirmedMembers = Sorted(outcomes.SelectMany(one => one.UnconfirmedMembers)),
+            UnconfirmedMembers = [.. unconfirmed.SelectMany(nodes => nodes).Distinct().Order(StringComparer.Ordinal)],
         };
-
-        static string[] Sorted(IEnumerable<string> nodes) => [.. nodes.Distinct().Order(StringComparer.Ordinal)];
     }
 
     private bool IsSelected(GroupStatus group) => group.Name == name && (topic is null || topic == (group.Topic ?? ""));
@@ -68,7 +65,8 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
         return UntrustedTextSanitizer.EscapeMessage($"This node knows no {wanted}. {advice}");
     }
 
-    private async Task<GroupPauseResult> ChangeAsync(GroupStatus group)
+    /// <summary>Returns the nodes whose members have not confirmed the change.</summary>
+    private async Task<string[]> ChangeAsync(GroupStatus group)
     {
         var (now, hash) = (DateTimeOffset.UtcNow, ConsumerGroupKeyFormat.Hash(group.Topic, name));
         var pause = Pauses ? new PauseDto(group.Pause?.Since ?? now, now + Duration) : null;
@@ -80,16 +78,9 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
         var unreachable = (await NonMemberGroupSnapshot.LoadAsync(flood, hash).ConfigureAwait(false))
             .SelectMany(state => state.Checkpoints).Where(one => one.State != (int)GroupState.Stopped)
             .Select(one => one.Node).Except(members.Select(one => one.Node));
-        return new GroupPauseResult
-        {
-            UnsupportedMembers = [.. NodesOf(member => Pauses && member.PausedSince is null)],
-            UnconfirmedMembers = [.. NodesOf(IsBehind), .. unreachable],
-        };
+        return [.. members.Where(one => IsBehind(one.Member)).Select(one => one.Node), .. unreachable];
 
-        bool IsBehind(GroupMembershipDto member) => member.PausedSince is { } since && since != expected;
-
-        IEnumerable<string> NodesOf(Func<GroupMembershipDto, bool> matches) =>
-            members.Where(one => matches(one.Member)).Select(one => one.Node);
+        bool IsBehind(GroupMembershipDto member) => member.PausedSince != expected;
     }
 
     /// <summary>

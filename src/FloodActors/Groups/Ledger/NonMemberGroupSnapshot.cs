@@ -109,8 +109,8 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
     }
 
     /// <summary>
-    /// The advertisement decides whether a member is paused, because it changes sooner than the checkpoint. Members of
-    /// an earlier release write no checkpoint, and are reported as active.
+    /// The advertisement decides whether a member is paused, because it changes sooner than the checkpoint. A member
+    /// that has no checkpoint yet is reported as active.
     /// </summary>
     private static GroupState StateOf(GroupState? checkpointed, bool isPaused) => checkpointed switch
     {

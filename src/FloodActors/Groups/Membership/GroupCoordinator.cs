@@ -237,8 +237,7 @@ internal sealed class GroupCoordinator
         if (HasLeft) return;
         if (_probeSentAt is { } sentAt)
         {
-            // Do not wait for a probe reply for ever. Members of earlier releases do not reply, and the other members
-            // may be gone.
+            // Do not wait for a probe reply for ever, because the other members may be gone.
             _expectsProbeReply |= _detector.Reachable.Count > 1;
             var isPatient = isSyncing || (_expectsProbeReply && !_hasInconclusiveReply);
             if (now - sentAt < (isPatient ? _context.Timeouts.AckTimeoutMs : _context.Timeouts.RelinkMs)) return;

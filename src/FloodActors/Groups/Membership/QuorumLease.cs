@@ -18,7 +18,7 @@ internal sealed record LeaseVote(
 {
     /// <summary>
     /// Narrows <see cref="Blocked"/>: in the partitions of these ordering key hashes, the grants exclude only these
-    /// keys. Earlier releases ignore the list, and wait for the whole partition.
+    /// keys.
     /// </summary>
     public IReadOnlyList<ulong> BlockedKeys { get; init; } = [];
 }

@@ -22,8 +22,7 @@ internal sealed record VoteRecord(
     public IReadOnlyList<ulong>? BlockedKeys { get; init; }
 
     /// <summary>
-    /// The group name under which heartbeats are sent. A heartbeat is an empty vote. No real group can have this name,
-    /// so older releases ignore it.
+    /// The group name under which heartbeats are sent. A heartbeat is an empty vote. No real group can have this name.
     /// </summary>
     public static string HeartbeatName(string group) => $"{group}\nheartbeat";
 

@@ -59,7 +59,8 @@ internal sealed class WorkSharer(
 
     public void OnProbeReply(ulong author, AssignmentProbeReply reply)
     {
-        if (reply.Member == context.Self.Id && reply.Nonce == _probedAt) _replies[author] = reply;
+        if (reply.Member == context.Self.Id && reply.Nonce == _probedAt && reply.Slots is not null)
+            _replies[author] = reply;
     }
 
     /// <summary>Called after this member has started the calls that it can.</summary>
@@ -158,10 +159,7 @@ internal sealed class WorkSharer(
         {
             // A member that was never asked may have any number of slots.
             if (!_replies.TryGetValue(member, out var reply)) return new(index, int.MaxValue, Jobs: 0);
-            if (reply.Slots is { } slots) return new(index, slots, slots - freeSlots(index, reply));
-            // An earlier release does not report its load, but has a free slot if it has no unfinished message.
-            var hasWork = intake.Pending > 0 || view.PartitionsOf(member).Overlaps(Queues.WithWork);
-            return new(index, Slots: 1, Jobs: hasWork ? 1 : 0);
+            return new(index, reply.Slots!.Value, reply.Slots.Value - freeSlots(index, reply));
         }
     }
 

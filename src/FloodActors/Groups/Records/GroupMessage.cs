@@ -102,7 +102,7 @@ internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessag
     public IReadOnlyList<MessageId> ContentIds { get; init; } = [];
 
     /// <summary>
-    /// How each message ended, by its id. The dictionary is empty if an earlier release wrote the record. It also has
+    /// How each message ended, by its id. The dictionary is empty if an earlier build wrote the record. It also has
     /// no entry for a message that was finished before, and that this record only reports as finished once more.
     /// </summary>
     public IReadOnlyDictionary<MessageId, MessageOutcome> Outcomes { get; init; } =
@@ -141,7 +141,7 @@ internal sealed record WorkDeadLettered(
     : GroupMessage
 {
     /// <summary>
-    /// The duration of the last attempt; null if no attempt was made, or if an earlier release wrote the record.
+    /// The duration of the last attempt; null if no attempt was made, or if an earlier build wrote the record.
     /// </summary>
     public long? DurationMs { get; init; }
 }
@@ -206,7 +206,7 @@ internal readonly record struct AttemptRecord(
     [JsonPropertyName("retryAt"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long RetryAtUnixMs { get; init; }
 
-    /// <summary>The start of the reason why the attempt failed; null in earlier releases.</summary>
+    /// <summary>The start of the reason why the attempt failed; null in records of earlier builds.</summary>
     [JsonPropertyName("error")]
     public string? Error { get; init; }
 
@@ -250,7 +250,7 @@ internal sealed record AssignmentProbeReply(
     [property: JsonPropertyName("nonce")] long Nonce,
     [property: JsonPropertyName("generation")] long Generation) : GroupMessage
 {
-    /// <summary>The author's <c>MaxConcurrency</c>; null unless the probe asked for it, and for earlier releases.
+    /// <summary>The author's <c>MaxConcurrency</c>; null unless the probe asked for it.
     /// </summary>
     [JsonPropertyName("slots")]
     public int? Slots { get; init; }

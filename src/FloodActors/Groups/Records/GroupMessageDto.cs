@@ -27,7 +27,7 @@ internal sealed record GroupMessageDto(
     public const string Topic = "$flood.shared";
 
     /// <summary>
-    /// True if a checkpoint covers the log before <see cref="ResumePosition"/>. Null in records of older releases,
+    /// True if a checkpoint covers the log before <see cref="ResumePosition"/>. Null in records of earlier builds,
     /// which have no checkpoints.
     /// </summary>
     [JsonPropertyName("isCheckpointed")]

@@ -5,7 +5,7 @@ namespace FloodActors.Groups.Records;
 /// <summary>
 /// A keyed value in <see cref="GroupMessageDto.Topic"/> that holds a checkpoint, a pause, a dead letter, a postponed
 /// message or the state of a recurring job. All are keyed values because those reach every node and are not deleted by
-/// retention. Older releases relay these values and otherwise ignore them. A record in
+/// retention. A record in
 /// <see cref="ConsumerGroupKeyFormat.RelocationTopic"/> has the same form as the value for a postponed message.
 /// </summary>
 /// <param name="Group">The name of the group or singleton task.</param>
@@ -131,7 +131,7 @@ internal sealed record CheckpointDto(
     [property: JsonPropertyName("voters")] IReadOnlyList<string> Voters,
     [property: JsonPropertyName("problems")] IReadOnlyList<string> Problems)
 {
-    /// <summary>Names the types of the author's handlers. Null for a singleton task and earlier releases.</summary>
+    /// <summary>Names the types of the author's handlers. Null for a singleton task and earlier builds.</summary>
     [JsonPropertyName("type")]
     public string? TypeName { get; init; }
 
@@ -160,7 +160,7 @@ internal sealed record CheckpointDto(
 
     /// <summary>
     /// Whether this member's last round of a singleton task failed. Null if the task has worked elsewhere since, if it
-    /// has moved since a success, and in earlier releases. It is kept current only while another member has a problem.
+    /// has moved since a success, and in earlier builds. It is kept current only while another member has a problem.
     /// </summary>
     [JsonPropertyName("roundFailed"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public bool? HasRoundFailed { get; init; }
@@ -173,11 +173,11 @@ internal sealed record CheckpointDto(
     [JsonPropertyName("guessed"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Guessed { get; init; }
 
-    /// <summary>The name of the author's application; null for an earlier release.</summary>
+    /// <summary>The name of the author's application; null if an earlier build wrote it.</summary>
     [JsonPropertyName("application")]
     public string? Application { get; init; }
 
-    /// <summary>The hashes of the author's handler classes; null for an earlier release.</summary>
+    /// <summary>The hashes of the author's handler classes; null if an earlier build wrote it.</summary>
     [JsonPropertyName("handlers")]
     public IReadOnlyList<uint>? Handlers { get; init; }
 }
@@ -202,11 +202,11 @@ internal sealed record DeadLetterDto(
     [JsonPropertyName("sequence")]
     public IReadOnlyList<ulong>? Sequence { get; init; }
 
-    /// <summary>The end of the message's header if it holds only baggage, which earlier releases can ignore.</summary>
+    /// <summary>The end of the message's header if it holds only baggage.</summary>
     [JsonPropertyName("headerExtension"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public byte[]? HeaderExtension { get; init; }
 
-    /// <summary>When the message last failed; null if that is <see cref="Since"/>, and in earlier releases.</summary>
+    /// <summary>When the message last failed; null if that is <see cref="Since"/>, and in earlier builds.</summary>
     [JsonPropertyName("lastFailure"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public DateTimeOffset? LastFailure { get; init; }
 
@@ -234,8 +234,7 @@ internal sealed record PostponedDto(
     public byte[]? Message { get; init; }
 
     /// <summary>
-    /// Replaces <see cref="Message"/> in a mirror or relocation with a rank. Earlier releases, which would queue the
-    /// mirror out of order, therefore ignore it.
+    /// Replaces <see cref="Message"/> in a mirror or relocation with a rank.
     /// </summary>
     [JsonPropertyName("rankedMessage"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public byte[]? RankedMessage { get; init; }

@@ -31,7 +31,7 @@ internal sealed partial class GroupMemberStateMachine
     /// <param name="predecessor">The id of the member that wrote the record.</param>
     /// <param name="resumePosition">The log position from which to read, as stored in the record.</param>
     /// <param name="isCheckpointed">
-    /// False for a record of an older release, which stored its progress only as that position. The member then reads
+    /// False for a record of an earlier build, which stored its progress only as that position. The member then reads
     /// the whole log once, and marks the messages before the position as finished.
     /// </param>
     public void Resume(ulong predecessor, long resumePosition, bool isCheckpointed)
@@ -216,7 +216,7 @@ internal sealed partial class GroupMemberStateMachine
     /// Whether another member's report of finished messages proves that its handler has succeeded. Such a report is
     /// also written for a discarded dead letter, and for a message that is skipped because of its type. It therefore
     /// counts only if it names no dead letter, and this member has never skipped a message. <see cref="OnCheckpoint"/>
-    /// detects successes exactly, from a counter, but members that run an older release do not write that counter.
+    /// detects successes exactly, from a counter, but later.
     /// </summary>
     private bool ShowsSuccess(WorkCompleted record) => _context.Types.PassedOver == 0
         && !record.Ids.Concat(record.ContentIds).Any(_deadLetters.Contains);
@@ -282,7 +282,7 @@ internal sealed partial class GroupMemberStateMachine
 
     /// <summary>
     /// Returns true if a message must be skipped although no checkpoint lists it as finished. That applies to dead
-    /// letters, and to messages that an older release has already handled.
+    /// letters, and to messages that an earlier build has already handled.
     /// </summary>
     private bool TryDismiss(LogEntry entry, HandlerRoute? route)
     {
@@ -295,8 +295,8 @@ internal sealed partial class GroupMemberStateMachine
     }
 
     /// <summary>
-    /// Finishes the siblings that were queued before this member joined. They must not wait for their owner: an earlier
-    /// release partitions them by their ordering key, so each member could leave them to the other.
+    /// Finishes the siblings that were queued before this member joined. Any member can do that, so they need not
+    /// wait for their owner.
     /// </summary>
     private void PassOverQueuedSiblings()
     {

@@ -12,7 +12,7 @@ public sealed record JobCommandResult(JobCommandOutcome Outcome, string Descript
 
     /// <summary>
     /// The names of the nodes that run a member of the job's consumer group but have not confirmed the command, because
-    /// they are unreachable or run an earlier release. Those nodes may still run a job that has been cancelled.
+    /// they are unreachable or slow. Those nodes may still run a job that has been cancelled.
     /// </summary>
     public IReadOnlyList<string> UnconfirmedMembers { get; init; } = [];
 }

@@ -61,8 +61,8 @@ public enum JobState
     PassedOver,
 
     /// <summary>
-    /// The job has ended, but its outcome was not recorded. For example, it has ended on a node that runs an earlier
-    /// release of this library.
+    /// The job has ended, but its outcome was not recorded. For example, another flood that shares its outbox has
+    /// finished it.
     /// </summary>
     [JsonStringEnumMemberName("finished")]
     Finished,

@@ -40,13 +40,6 @@ internal sealed record RecurringJobStatus(
     public bool IsChangePending => Override?.Schedule is { } wanted
         ? Schedule.Definition != wanted : Schedule.Registered is not null;
 
-    /// <summary>
-    /// The nodes whose members of the job's consumer group ignore the current override, because those nodes run an
-    /// earlier release. Empty if the job has no override.
-    /// </summary>
-    public IReadOnlyList<string> UnsupportedMembers => Override?.Schedule is null ? []
-        : [.. Group.Members.Where(one => one is { IsSelf: false, JobSchedule: null }).Select(one => one.Node)];
-
     /// <summary>The job's next due time; null if the job has no schedule and runs only when it is triggered.</summary>
     public DateTimeOffset? NextRun => Schedule.Definition.IsManual ? null : Schedule.Next;
 

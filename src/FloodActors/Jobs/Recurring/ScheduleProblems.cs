@@ -18,8 +18,7 @@ internal static class ScheduleProblems
     /// <summary>
     /// Returns a description of the problem if two applications register different schedules for one job; otherwise
     /// null. Group members that belong to the same application are not compared, because their schedules rightly differ
-    /// during a rolling update that changes the schedule. Members of earlier releases do not report their schedule, and
-    /// are ignored.
+    /// during a rolling update that changes the schedule.
     /// </summary>
     public static string? FindDisagreement(IEnumerable<(string? Application, string? Schedule)> members)
     {

@@ -39,22 +39,16 @@ internal static class RetryingJobCollector
             .Where(job => endKey is null || string.CompareOrdinal(job.Key, endKey) <= 0);
         return new RetryingJobs(
             [.. jobs], answers.Sum(answer => (long)answer.Total), endKey,
-            [.. groups.Select(group => OmissionOf(group.Key, group.Value, replies, question)).OfType<string>()]);
+            [.. groups.Select(group => OmissionOf(group.Key, group.Value, replies)).OfType<string>()]);
     }
 
     /// <summary>Says why a group's jobs may be missing. Returns null if the answers cover all partitions.</summary>
-    private static string? OmissionOf(string id, GroupStatus group, Reply[] replies, RetryingQuestion question)
+    private static string? OmissionOf(string id, GroupStatus group, Reply[] replies)
     {
         var hash = ConsumerGroupKeyFormat.Hash(group.Topic, group.Name);
         var members = Array.FindAll(replies, reply => reply.Node.Shares.Any(member => member.Name == id));
         if (members.Sum(reply => (long)(reply.Answer?.Partitions.GetValueOrDefault(hash) ?? 0)) >= PartitionSet.Capacity
-            || (members.Length == 0 && group.Lag == 0))
-        {
-            var earlier = members.Where(reply => !reply.Node.ControlsJobs).Select(reply => reply.Node.Name).ToList();
-            return !question.IncludesRunning || earlier.Count == 0 ? null
-                : $"Running jobs of the group {group.Name} in {group.Topic} may be missing: "
-                    + $"{string.Join("; ", earlier.Select(node => $"{node} runs an earlier release"))}.";
-        }
+            || (members.Length == 0 && group.Lag == 0)) return null;
         var failures = members.Where(reply => reply.Answer is null)
             .Select(reply => $"{reply.Node.Name} {reply.Failure}")
             .DefaultIfEmpty(members.Length == 0
@@ -66,7 +60,6 @@ internal static class RetryingJobCollector
         Flood flood, PresenceService presence, NodeAdvertisement node, RetryingQuestion question,
         CancellationToken cancellation)
     {
-        if (!node.ListsRetrying) return new(node, null, "runs an earlier release");
         var maxBytes = JobResponders.MaxAnswerBytes(presence, node);
         var (answer, failure) = await JobResponders.AskAsync(
             flood, node, RetryingJobResponder.Query, question with { MaxBytes = maxBytes },

@@ -23,10 +23,7 @@ internal sealed record RetryingQuestion(
     [property: JsonPropertyName("id")] string? Id = null,
     [property: JsonPropertyName("maxBytes")] int MaxBytes = 0)
 {
-    /// <summary>
-    /// Whether to list the running jobs too. Nodes of earlier releases ignore this property. They can be recognised by
-    /// the lack of the <c>controlsJobs</c> flag in what they announce to their peers.
-    /// </summary>
+    /// <summary>Whether to list the running jobs too.</summary>
     [JsonPropertyName("running"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IncludesRunning { get; init; }
 

@@ -51,9 +51,8 @@ internal static class RetryingJobResponder
         GroupRunner runner, RetryingItem job, string key, RetryingQuestion question)
     {
         var (group, message) = (runner.Definition, await runner.PeekAsync(job.Item).ConfigureAwait(false));
-        // job.Detail is a fuller version of job.Error that can quote an inner exception's message. A question without
-        // IncludesRunning is the kind that earlier releases also answer, and they never reveal inner exceptions. Such a
-        // question therefore still gets only job.Error.
+        // job.Detail is a fuller version of job.Error that can quote an inner exception's message. Only the list
+        // of all unfinished jobs shows that.
         var error = question.IncludesRunning ? job.Detail ?? job.Error : job.Error;
         if (!$"{group.Name}\n{error}".Contains(question.Find, StringComparison.OrdinalIgnoreCase)
             && (message is null || !MessageSearch.MatchesExceptOrigin(message, question.Find))) return null;

@@ -34,7 +34,7 @@ public sealed class GroupPauseTests : InFolder, IAsyncLifetime
         var paused = Assert.Single(result.Groups);
         Assert.True(paused is { State: GroupState.PausedByOperator, Pause.Until: null });
         Assert.Equal(paused.Pause, _consumer.Status.Pause);
-        Assert.Empty(result.UnsupportedMembers.Concat(result.UnconfirmedMembers));
+        Assert.Empty(result.UnconfirmedMembers);
         await _consumer.DisposeAsync();
         await _worker.Abort();
         await _producer.Abort();
@@ -124,21 +124,17 @@ public sealed class GroupPauseTests : InFolder, IAsyncLifetime
     }
 
     [Fact]
-    public async Task Result_names_members_of_earlier_releases_and_unreachable_members()
+    public async Task Result_names_unreachable_members()
     {
         var checkpoint = new CheckpointDto(
             8, "crashed", new MessageIdRangeSet().Encode(), (int)GroupState.Active, 0, 0, 0, 0, [], []);
         await GroupValueDto.TopicOf(_producer.Flood).AppendAsync(
             new GroupValueDto("billing") { Topic = "orders", Checkpoint = checkpoint },
             ConsumerGroupKeyFormat.Checkpoint(ConsumerGroupKeyFormat.Hash("orders", "billing"), 8)).OrThrow();
-        var presence = await PresenceService.OfAsync(_producer.Flood);
-        await presence.PublishAsync(own => own with { Shares = [new("orders/billing", 7, "", IsAtWork: true)] });
 
         var result = await _producer.Flood.PauseGroupAsync("billing");
 
-        Assert.Equal(["producer"], result.UnsupportedMembers);
         Assert.Equal(["crashed"], result.UnconfirmedMembers);
-        Assert.Empty((await _producer.Flood.ResumeGroupAsync("billing")).UnsupportedMembers);
     }
 
     [Fact]

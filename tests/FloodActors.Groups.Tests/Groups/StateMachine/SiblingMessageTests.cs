@@ -14,7 +14,7 @@ public sealed class SiblingMessageTests
 
     [Theory]
     [InlineData("refunded", false, 0), InlineData("paid", true, 1)]
-    [InlineData(null, false, 1), InlineData(null, true, 0)]
+    [InlineData(null, false, 0), InlineData(null, true, 0)]
     public void Siblings_are_passed_over_with_a_warning_if_another_member_may_want_them(
         string? type, bool isStopped, int warnings)
     {
@@ -36,14 +36,6 @@ public sealed class SiblingMessageTests
         }.Run(5_000);
         for (var i = 0; i < 3; i++) group.Publish();
         Assert.Equal(3, group.Run(10_000).RouteCount);
-    }
-
-    [Theory, InlineData(true), InlineData(false)]
-    public void Late_checkpoint_of_an_earlier_release_gets_a_warning_if_a_sibling_was_passed_over(bool hasSibling)
-    {
-        if (hasSibling) _group.Publish();
-        _group.Run(2_000).Member.OnMemberType(Other, type: null, isStopped: false);
-        Assert.Equal(hasSibling ? 1 : 0, _group.Events.Count);
     }
 
     [Theory, InlineData(null, true), InlineData("paid", false)]

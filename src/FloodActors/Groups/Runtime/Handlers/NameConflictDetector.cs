@@ -51,7 +51,7 @@ internal sealed class NameConflictDetector(
     private static uint HashOf(Type type) =>
         XxHash32.HashToUInt32(Encoding.UTF8.GetBytes($"{type}, {type.Assembly.GetName().Name}"));
 
-    /// <summary>False for a member of an earlier release, which names no application.</summary>
+    /// <summary>False for a stored checkpoint that names no application.</summary>
     private bool IsOtherApplication(CheckpointDto other) =>
         application is not null && other.Application is not null && other.Application != application;
 

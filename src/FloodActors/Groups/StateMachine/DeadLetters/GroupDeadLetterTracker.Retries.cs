@@ -104,8 +104,8 @@ internal sealed partial class GroupDeadLetterTracker
 
     /// <summary>
     /// Handles a request to retry a dead-lettered message of which this member has no copy. The request is forwarded to
-    /// the requesting member if that member owns a partition, and is otherwise declined. Older releases do not
-    /// replicate dead letters, so the requesting member may have the only copy.
+    /// the requesting member if that member owns a partition, and is otherwise declined. The requesting member
+    /// has the only copy of a dead letter that was never replicated.
     /// </summary>
     private void ForwardOrDecline(MessageId id, PartitionSet requesterPartitions)
     {

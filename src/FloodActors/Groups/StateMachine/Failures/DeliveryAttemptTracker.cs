@@ -30,7 +30,7 @@ internal sealed class AttemptHistory
     /// <summary>Why the last attempt on this member failed.</summary>
     public string? Reason { get; set; }
 
-    /// <summary>Why the last attempt on any member failed. Earlier releases do not record that.</summary>
+    /// <summary>Why the last attempt on any member failed. A stored record may lack it.</summary>
     public string? LastError { get; set; }
 
     /// <summary>

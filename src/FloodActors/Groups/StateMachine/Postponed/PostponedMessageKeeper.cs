@@ -156,7 +156,7 @@ internal sealed partial class PostponedMessageKeeper(
 
     /// <summary>
     /// Whether a message is long past its due time, and its owner may lack it. That applies if only copies hold the
-    /// message, or a relocation, which an owner of an earlier release ignores.
+    /// message, or a relocation.
     /// </summary>
     public bool IsOverdue(WorkItem item) => (!NeedsLog(item) || item.Relocation is not null)
         && context.Driver.UnixTimeMs - item.DueUnixMs >= context.Timeouts.StallMs;

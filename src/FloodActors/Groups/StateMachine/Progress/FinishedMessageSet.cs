@@ -4,7 +4,7 @@ namespace FloodActors.Groups;
 /// <remarks>
 /// Members identify a message by its id, but record progress by its sequence id (origin and number), because content
 /// ids form no ranges. With <c>message-id = sequence</c> the two are equal. With content ids, a value that two nodes
-/// append is one message with two sequence ids, and a message from an earlier release may have none. A completion
+/// append is one message with two sequence ids, and a message from an earlier build may have none. A completion
 /// record therefore names the content id too, and each member then adds the sequence id of its own copy.
 /// </remarks>
 internal sealed class FinishedMessageSet

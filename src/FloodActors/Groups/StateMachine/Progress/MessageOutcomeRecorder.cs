@@ -89,7 +89,7 @@ internal sealed class MessageOutcomeRecorder(
     }
 
     /// <summary>
-    /// Marks a sibling, or a message that an older release has handled, as finished without a completion record.
+    /// Marks a sibling, or a message that an earlier build has handled, as finished without a completion record.
     /// </summary>
     public void Adopt(MessageId id) => Finish(id, isOwn: false);
 

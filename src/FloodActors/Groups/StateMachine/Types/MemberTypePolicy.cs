@@ -39,10 +39,8 @@ internal sealed class MemberTypePolicy(GroupContext context)
     private readonly Dictionary<ulong, MemberTypes> _members = [];
     private readonly HashSet<string> _heldTypes = [];
     private bool _hasSuccessor;
-    private bool _hasMemberOfUnknownType;
     private bool _hasWarnedOfAdded;
     private bool _hasWarnedOfStopped;
-    private bool _hasWarnedOfUnknown;
     private bool _hasWarnedOfSuccessor;
     private bool _hasWarnedOfGuess;
 
@@ -52,9 +50,6 @@ internal sealed class MemberTypePolicy(GroupContext context)
         Covered,
         Successor,
         Conflicting,
-
-        /// <summary>The other member runs a release that records no type.</summary>
-        Unknown,
     }
 
     /// <summary>Describes a running member that expects another type; null if there is none.</summary>
@@ -80,7 +75,7 @@ internal sealed class MemberTypePolicy(GroupContext context)
             Set(member.Id, new(member.Node, TypeName: null, types, Relation.Successor, context.Now + JoinTimeoutMs));
     }
 
-    /// <summary>Takes the types from a checkpoint. Earlier releases record only a name, or no type.</summary>
+    /// <summary>Takes the types from a checkpoint. A stored one may have only a name, or no type.</summary>
     public void OnCheckpoint(Member member, string? type, bool isStopped, TypeSet types)
     {
         var relation = RelationTo(type, types);
@@ -95,8 +90,6 @@ internal sealed class MemberTypePolicy(GroupContext context)
                 ref _hasWarnedOfStopped,
                 $"This member expects {OwnType}, but a stopped member on {member.Node} expected {Describe(type)}. "
                 + Advice);
-        // Members that start together can pass over messages before they see each other's checkpoints.
-        if (!isStopped && relation == Relation.Unknown && PassedOver > 0) WarnOfUnknownType();
         if (isStopped) OnMemberRemoved(member.Id);
         else Set(member.Id, new(member.Node, type, types, relation, JoinDeadline: null));
     }
@@ -118,7 +111,6 @@ internal sealed class MemberTypePolicy(GroupContext context)
     public bool TryPassOver(HandlerRoute? route)
     {
         if (Conflict is not null) return false;
-        if (_hasMemberOfUnknownType) WarnOfUnknownType();
         PassedOver++;
         if (route is not { Decision.MayLoseMessage: true }) return true;
         // The warning waits until now, because a message that is held for a successor is not lost.
@@ -188,7 +180,7 @@ internal sealed class MemberTypePolicy(GroupContext context)
         if (types.Extends(own)) return Relation.Successor;
         // The handlers of the application's own codecs all have the same name, so only their types tell them apart.
         var isSame = type == context.Driver.TypeName && (own.Count == 0 || types.Count == 0 || own.Overlaps(types));
-        return isSame || own.Covers(types) ? Relation.Covered : type is null ? Relation.Unknown : Relation.Conflicting;
+        return type is null || isSame || own.Covers(types) ? Relation.Covered : Relation.Conflicting;
     }
 
     private bool HasSuccessorFor(string type) =>
@@ -207,16 +199,12 @@ internal sealed class MemberTypePolicy(GroupContext context)
     private void Summarize()
     {
         _hasSuccessor = Find(Relation.Successor) is not null;
-        _hasMemberOfUnknownType = Find(Relation.Unknown) is not null;
         Conflict = Find(Relation.Conflicting) is not { } other ? null
             : $"This member expects {OwnType}, but the member on {other.Node} expects {Describe(other.TypeName)}, so "
                 + $"messages can be held back or dead-lettered, and earlier ones may have been passed over. {Advice}.";
 
         MemberTypes? Find(Relation relation) => _members.Values.FirstOrDefault(member => member.Relation == relation);
     }
-
-    private void WarnOfUnknownType() =>
-        WarnOnce(ref _hasWarnedOfUnknown, $"The message type of a member with an earlier release is unknown. {Advice}");
 
     private void WarnOnce(ref bool hasWarned, string text)
     {
