@@ -103,14 +103,15 @@ public static class FloodHandlerHosting
             var handler = GroupRegistrations.CreateHandler(provider, node, flood, topic, group);
             var source = TopicOf<T>(provider, node, topic);
             return ConsumerGroupStarter.StartAsync(
-                cancellation => FloodTogether.JoinAsync(source, group, handler, options, cancellation),
+                cancellation => FloodGroupExtensions.JoinAsync(source, group, handler, options, cancellation),
                 $"{topic}/{group}", provider.GetRequiredService<ILogger<GroupConsumer>>());
         }
     }
 
     /// <summary>
-    /// Adds a task that runs on one instance at a time; see <see cref="FloodTogether.RunSingletonAsync"/>. The host
-    /// starts without waiting for peers. When it begins to stop, the task is cancelled and moves to another instance.
+    /// Adds a task that runs on one instance at a time; see <see cref="FloodGroupExtensions.RunSingletonAsync"/>. The
+    /// host starts without waiting for peers. When it begins to stop, the task is cancelled and moves to another
+    /// instance.
     /// </summary>
     /// <param name="services">The services. They must include a flood with a store.</param>
     /// <param name="name">The name of the task: 1 to 100 characters.</param>

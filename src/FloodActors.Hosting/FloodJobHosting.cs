@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using FloodActors.Groups.Ledger;
 using FloodActors.Hosting;
 using FloodActors.Hosting.Jobs;
 using FloodActors.Hosting.Recurring;
@@ -103,7 +102,7 @@ public static class FloodJobHosting
         Task<StopHandler> CheckAsync(IServiceProvider provider, Flood node, CancellationToken cancellation)
         {
             job.ThrowIfUnsupported(node);
-            GroupCatalog.Of(node).DeclareJob(name);
+            node.Services.Catalog.DeclareJob(name);
             JobResponders.Start(node);
             return Task.FromResult<StopHandler>(_ => Task.CompletedTask);
         }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using FloodActors.Groups;
 using FloodActors.Hosting.Jobs;
 using FloodActors.Hosting.Recurring;
 using FloodActors.Jobs;

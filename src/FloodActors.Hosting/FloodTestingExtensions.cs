@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
-using FloodActors.Groups;
 using FloodActors.Hosting.Recurring;
 using FloodActors.ScheduledMessages;
 using Microsoft.Extensions.DependencyInjection;
@@ -63,13 +62,13 @@ public static class FloodTestingExtensions
             if (skipBackoff)
             {
                 foreach (var subscription in subscriptions.Keys) subscription.SkipBackoff();
-                GroupRegistry.SkipBackoff(hosted);
+                hosted.Services.Members.SkipBackoff();
             }
             var (end, busy) = await hosted.Invoke(node =>
                 (node.State.Log.Next, subscriptions.Keys.FirstOrDefault(one => one.HasWorkWithin(horizon))))
                 .WaitAsync(cancellation).ConfigureAwait(false);
             var work = busy is not null ? $"a subscription to '{busy.Topic}' has unfinished messages"
-                : GroupRegistry.DescribeBusy(hosted, end, horizon);
+                : hosted.Services.Members.DescribeBusy(end, horizon);
             foreach (var outbox in outboxes)
                 work ??= await outbox.FindUnfinishedWorkAsync(cancellation).ConfigureAwait(false);
             if (await MessageScheduler.WakeIfDueAsync(hosted).WaitAsync(cancellation).ConfigureAwait(false))

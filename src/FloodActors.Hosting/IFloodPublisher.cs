@@ -20,7 +20,7 @@ public interface IFloodPublisher
     Task<MessageId> PublishAsync<T>(
         string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default);
 
-    /// <inheritdoc cref="FloodTogether.ScheduleAsync"/>
+    /// <inheritdoc cref="FloodScheduleExtensions.ScheduleAsync"/>
     /// <param name="topic">The topic's name.</param>
     /// <param name="value">The value, which is encoded now.</param>
     /// <param name="dueAt">The earliest time to publish the message. A past time means at once.</param>
@@ -33,7 +33,7 @@ public interface IFloodPublisher
         CancellationToken cancellation = default) =>
         throw new NotSupportedException($"{GetType().Name} must implement {nameof(ScheduleAsync)}.");
 
-    /// <inheritdoc cref="FloodTogether.CancelScheduledAsync"/>
+    /// <inheritdoc cref="FloodScheduleExtensions.CancelScheduledAsync"/>
     Task<bool> CancelScheduledAsync(string topic, string id, CancellationToken cancellation = default) =>
         throw new NotSupportedException($"{GetType().Name} must implement {nameof(CancelScheduledAsync)}.");
 }

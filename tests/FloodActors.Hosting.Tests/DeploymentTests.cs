@@ -200,6 +200,7 @@ public sealed partial class DeploymentTests
             "FloodActors.EntityFrameworkCore.InboxMetrics, FloodActors.EntityFrameworkCore",
             "FloodActors.EntityFrameworkCore.OutboxMonitor, FloodActors.EntityFrameworkCore",
             "FloodActors.Groups.GroupTelemetry, FloodActors",
+            "FloodActors.Jobs.RecurringJobGauges, FloodActors",
             "FloodActors.Presence.InvalidRecords, FloodActors",
         ];
         foreach (var type in lazy) RuntimeHelpers.RunClassConstructor(Type.GetType(type, true)!.TypeHandle);

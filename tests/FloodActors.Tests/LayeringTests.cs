@@ -20,6 +20,10 @@ public sealed class LayeringTests
         "Routing", "Retention", "Ingest", "Replication", "Core", "Durability", "Overlays", "Nodes",
     ];
 
+    /// <summary>The namespaces of the features in FloodActors, lowest layer first.</summary>
+    private static readonly string[] Features =
+        ["Presence", "Queries", "Groups.Records", "Groups.Ledger", "Groups", "ScheduledMessages", "Jobs"];
+
     private static readonly string Sources = Repository.PathOf("src");
 
     [Fact]
@@ -100,6 +104,35 @@ public sealed class LayeringTests
         static int LayerOf(Type type) =>
             type.Namespace is { } name && name.StartsWith("FloodActors.", StringComparison.Ordinal)
                 ? Array.IndexOf(Folders, name["FloodActors.".Length..]) : 0;
+    }
+
+    [Fact]
+    public void Each_feature_uses_only_the_internal_types_of_earlier_features()
+    {
+        var core = typeof(Flood).Assembly;
+        var upwards =
+            from type in core.GetTypes()
+            where LayerOf(type) >= 0
+            from used in TypeDependencyScanner.Of(type)
+            where used.Assembly == core && !used.IsVisible && LayerOf(used) > LayerOf(type)
+            select $"{type} uses {used}";
+        Assert.Empty(upwards.Distinct());
+        Assert.All(Features, name => Assert.Contains(core.GetTypes(), type => type.Namespace == $"FloodActors.{name}"));
+
+        static int LayerOf(Type type) => Array.FindIndex(Features, name => type.Namespace == $"FloodActors.{name}");
+    }
+
+    [Fact]
+    public void Other_folders_reach_the_features_only_through_FloodServices()
+    {
+        var core = Path.Combine(Sources, "FloodActors");
+        var names = Features.Select(name => name.Split('.')[0]).Distinct().ToList();
+        var mention = new Regex($@"^using FloodActors\.({string.Join('|', names)})\b", RegexOptions.Multiline);
+        var users = Directory.EnumerateFiles(core, "*.cs", SearchOption.AllDirectories)
+            .Where(file => mention.IsMatch(File.ReadAllText(file)))
+            .Select(file => Path.GetRelativePath(core, file).Split('/', '\\')[0]);
+        // Api holds FloodServices and the features' public methods.
+        Assert.Equal(["Api"], users.Except(names));
     }
 
     [Fact]

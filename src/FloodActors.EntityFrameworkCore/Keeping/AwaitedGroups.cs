@@ -89,7 +89,7 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         HashSet<GroupNameDto> own =
         [
             .. registered,
-            .. GroupRegistry.Of(flood).Select(one => new GroupNameDto(one.Definition.Name, one.Definition.Topic)),
+            .. flood.Services.Members.All.Select(one => new GroupNameDto(one.Definition.Name, one.Definition.Topic)),
         ];
         var present = own.Union(progress.Keys.Select(key => new GroupNameDto(key.Group, key.Topic)))
             .Where(name => name.Topic is not null).ToHashSet();

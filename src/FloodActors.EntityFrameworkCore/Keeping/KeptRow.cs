@@ -58,12 +58,12 @@ internal sealed record KeptRow(RowKey Key, string Topic, MessageId? Id, Schedule
     {
         var key = new RowKey(row.Id, row.CreatedAtUnixMs);
         return ScheduleChange.TryDecode(row.Header, row.Body) is { } change ? Of(flood, key, change)
-            : new(key, TopicOf(row.Header), flood.IdOfDeferred(row.Kind, row.Header, row.Body), Change: null);
+            : new(key, TopicOf(row.Header), flood.Services.Deferred.IdOf(row.Kind, row.Header, row.Body), Change: null);
     }
 
     public static KeptRow Of(Flood flood, RowKey key, ScheduleChange change) =>
         ScheduledMessage.TryDecode(change.Body.Span) is var (kind, header, body)
-            ? new(key, TopicOf(header), flood.IdOfDeferred(kind, header, body), change)
+            ? new(key, TopicOf(header), flood.Services.Deferred.IdOf(kind, header, body), change)
             {
                 DueTicks = ScheduledMessage.DueTicksOf(change.Body.Span),
             }

@@ -129,7 +129,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             row => row, row => node.State.Keys.FindLatest(ScheduleChange.TryDecode(row.Header, row.Body)!)))
             .ConfigureAwait(false);
         var unknown = rows.FindAll(row => latest[row] is null);
-        var results = await flood.AppendDeferredAsync(
+        var results = await flood.Services.Deferred.AppendAsync(
             unknown.Select(row => (row.Kind, keeper.HeaderOf(row), row.Body)), DurabilityLevel.OnDisk)
             .ConfigureAwait(false);
         // Delete a row if the relay has meanwhile applied a later row with the same schedule id, which replaces it.

@@ -84,7 +84,7 @@ internal sealed class KeptRowService
     /// the jobs that are still running here.
     /// </summary>
     public async Task WhenConsumersHaveStoppedAsync(CancellationToken deadline) => await Task.WhenAll(
-        from member in GroupRegistry.Of(_flood)
+        from member in _flood.Services.Members.All
         where _registered.Contains(new(member.Definition.Name, member.Definition.Topic))
         select member.Lifetime).WaitAsync(deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 

@@ -19,7 +19,7 @@ internal static class MarkerRow
     public static async Task EnsureAsync(Flood flood, OutboxTable table, CancellationToken cancellation)
     {
         if (await PrecedesAsync(table, long.MaxValue, cancellation).ConfigureAwait(false)) return;
-        var (change, _) = await flood.IssueCancellationAsync(Topic, Topic).ConfigureAwait(false);
+        var (change, _) = await flood.Services.Schedule.IssueCancellationAsync(Topic, Topic).ConfigureAwait(false);
         var row = new FloodOutboxMessage
         {
             Topic = Topic, CreatedAtUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), Kind = PayloadKind.Bytes,

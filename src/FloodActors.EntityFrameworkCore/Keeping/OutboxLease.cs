@@ -165,7 +165,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
 
     private async Task<bool> CanReachAsync(LeaseHolder holder) =>
         holder.Incarnation == await flood.Invoke(node => node.State.Self.Incarnation).ConfigureAwait(false)
-        || (await PresenceService.OfAsync(flood).ConfigureAwait(false)).Incarnations().Reachable
+        || (await flood.Services.PresenceAsync().ConfigureAwait(false)).Incarnations().Reachable
             .Contains(PresenceService.WriterOf(new MessageId(holder.Incarnation, 0)));
 
     private LeaseView Observe(Versioned<LeaseHolder> row, bool isInThisFlood, long started)

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using FloodActors.Groups;
 
 namespace FloodActors.EntityFrameworkCore;
 
@@ -123,7 +122,7 @@ internal sealed class RowKeeper : IDisposable
         while (_added.TryDequeue(out var row)) added.Add(row);
         await _rows.UpdateAsync(table, added, cancellation).ConfigureAwait(false);
         var hasStarted = !await _flood.Invoke(node => node.State.Subscribers.Positions.IsStarting).ConfigureAwait(false)
-            && !GroupRegistry.IsAnyStarting(_flood);
+            && !_flood.Services.Members.IsAnyStarting();
         await _groups.UpdateAsync(table, cancellation).ConfigureAwait(false);
         var firstPosition = await _log.UpdateAsync(_rows.Published, _groups.All, cancellation).ConfigureAwait(false);
         var finished = _rows.Published.Values.Where(IsDeletable).ToList();

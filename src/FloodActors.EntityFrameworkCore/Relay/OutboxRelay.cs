@@ -120,7 +120,8 @@ internal sealed class OutboxRelay(
         var messages = rows.Take(count).Select(row => (row.Kind, HeaderOf(row), row.Body));
         var level = DurabilityLevel.OnPeers(stores == PeerStoreState.Linked ? 1 : 0)
             with { Timeout = DurabilityTimeout };
-        var results = await flood.AppendDeferredAsync(messages, level).WaitAsync(cancellation).ConfigureAwait(false);
+        var results = await flood.Services.Deferred.AppendAsync(messages, level)
+            .WaitAsync(cancellation).ConfigureAwait(false);
         var requiredPeers = stores == PeerStoreState.None ? 0 : 1;
         var outcomes = rows.Zip(results).ToLookup(
             pair => (IsFinished: IsFinished(pair.First, pair.Second), (pair.Second as Rejected)?.Rejection),

@@ -2,7 +2,6 @@ using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using FloodActors.Groups;
 using FloodActors.Hosting;
-using FloodActors.Presence;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -240,7 +239,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
                     .ConfigureAwait(false);
                 return;
             }
-            var presence = await PresenceService.OfAsync(Flood).ConfigureAwait(false);
+            var presence = await Flood.Services.PresenceAsync().ConfigureAwait(false);
             _monitor.ForeignRows = new ForeignRowDetector(
                 presence, self.Incarnation, Flood.TestClock ?? TimeProvider.System, Name, Logger);
             await RelayRowsAsync(identity, keeper: null, cancellation).ConfigureAwait(false);

@@ -36,7 +36,7 @@ internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxSer
     {
         var publish = new PublishOptions { Headers = options?.Headers, Durability = options?.Durability };
         var (rows, append) = await PrepareAsync(topic, value, publish, cancellation).ConfigureAwait(false);
-        var (id, change) = await service.Flood.IssueScheduleAsync(topic, append, dueAt, options?.Id)
+        var (id, change) = await service.Flood.Services.Schedule.IssueAsync(topic, append, dueAt, options?.Id)
             .WaitAsync(cancellation).ConfigureAwait(false);
         rows.Add(new OutboxCall(CreateRow(topic, change), nameof(ScheduleAsync), options?.Id, append.Request));
         return id;
@@ -47,7 +47,8 @@ internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxSer
         cancellation.ThrowIfCancellationRequested();
         var rows = GetRows();
         var (change, _) =
-            await service.Flood.IssueCancellationAsync(topic, id).WaitAsync(cancellation).ConfigureAwait(false);
+            await service.Flood.Services.Schedule.IssueCancellationAsync(topic, id)
+                .WaitAsync(cancellation).ConfigureAwait(false);
         rows.Add(new OutboxCall(CreateRow(topic, change), nameof(CancelScheduledAsync), id, default));
     }
 
@@ -61,7 +62,7 @@ internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxSer
         TJob job, DateTimeOffset dueAt, CancellationToken cancellation = default)
     {
         var (rows, topic, append) = await PrepareJobAsync(job, cancellation).ConfigureAwait(false);
-        var (id, change) = await service.Flood.IssueJobScheduleAsync(topic, append, dueAt)
+        var (id, change) = await service.Flood.Services.Schedule.IssueJobAsync(topic, append, dueAt)
             .WaitAsync(cancellation).ConfigureAwait(false);
         rows.Add(new OutboxCall(CreateRow(topic, change), nameof(ScheduleAsync), ScheduleId: null, append.Request));
         return id;
@@ -77,7 +78,7 @@ internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxSer
 
     private MessageId AddMessage(UnsavedRowTracker rows, string topic, in PreparedAppend append)
     {
-        var message = service.Flood.Defer(topic, append);
+        var message = service.Flood.Services.Deferred.Defer(topic, append);
         var row = CreateRow(topic, message.Kind, [.. message.Header!], message.Body.ToArray());
         rows.Add(new OutboxCall(row, nameof(PublishAsync), ScheduleId: null, message with { Body = row.Body }));
         return message.ContentId;

@@ -109,7 +109,7 @@ internal static class OperatorActions
     /// </summary>
     private static async Task<bool> CancelAsync(Flood flood, string topic, string id) =>
         (flood.Settings.StorePath.Length > 0
-            || (await flood.GetScheduledAsync(topic, id).ConfigureAwait(false)).Count > 0)
+            || (await flood.Services.Schedule.ListAsync(topic, id).ConfigureAwait(false)).Count > 0)
         && await flood.CancelScheduledAsync(topic, id).ConfigureAwait(false);
 
     /// <summary>Rejects unknown fields, because a misspelt duration or topic would widen a pause.</summary>

@@ -1,5 +1,3 @@
-using FloodActors.Groups;
-
 namespace FloodActors.Hosting.Admin;
 
 /// <summary>
@@ -10,5 +8,5 @@ namespace FloodActors.Hosting.Admin;
 internal static class OutboxLeaseView
 {
     /// <summary>Returns one sentence per outbox with a lease. The sentence says who holds that lease.</summary>
-    public static IEnumerable<string> Describe(Flood flood) => OutboxFences.Of(flood).DescribeLeases();
+    public static IEnumerable<string> Describe(Flood flood) => flood.Services.Fences.DescribeLeases();
 }

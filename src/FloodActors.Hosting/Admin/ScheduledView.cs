@@ -14,7 +14,7 @@ internal static class ScheduledView
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var (find, limit, after) = (query.Find, query.Limit, query.After);
-        var all = await flood.GetScheduledAsync(query.Topic, query["id"], cancellation).ConfigureAwait(false);
+        var all = await flood.Services.Schedule.ListAsync(query.Topic, query["id"], cancellation).ConfigureAwait(false);
         var page = ListPage<ScheduledMessage>.Scan(
             all.SkipWhile(one => string.CompareOrdinal(KeyOf(one), after) <= 0), one => ListQuery.CursorOf(KeyOf(one)),
             limit, Matches, (one => one.Header.Length + one.Body.Length, MaxSearchedBytes));

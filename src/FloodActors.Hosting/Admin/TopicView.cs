@@ -1,6 +1,5 @@
 using System.Text;
 using FloodActors.Diagnostics;
-using FloodActors.Groups;
 using FloodActors.Subscriptions;
 
 namespace FloodActors.Hosting.Admin;
@@ -29,7 +28,7 @@ internal sealed record TopicView(int Total, long Untracked, IReadOnlyList<TopicJ
             var pattern = new SubscribedTopic(name, isPattern: true);
             patterns.Set(pattern.Name, pattern);
         }
-        foreach (var member in GroupRegistry.Of(flood))
+        foreach (var member in flood.Services.Members.All)
         {
             if (member.Definition.Topic is { } topic)
                 RowOf(topic).Subscribers.Add(member.Statistics);

@@ -3,6 +3,7 @@ using Akka.Hosting;
 using FloodActors.Cluster;
 using FloodActors.Discovery;
 using FloodActors.Groups;
+using FloodActors.Groups.Records;
 using FloodActors.Jobs;
 using FloodActors.ScheduledMessages;
 using Microsoft.Extensions.DependencyInjection;
@@ -68,7 +69,7 @@ internal static class FloodHealthChecks
         if (await MessageScheduler.FindProblemAsync(flood).WaitAsync(QueryTimeout, cancellation).ConfigureAwait(false)
             is { } overdue)
             warning = warning is null ? overdue : $"{warning}\n{overdue}";
-        var leases = string.Concat(OutboxFences.Of(flood).DescribeLeases().Select(lease => $"\n{lease}"));
+        var leases = string.Concat(flood.Services.Fences.DescribeLeases().Select(lease => $"\n{lease}"));
         return warning is not null
             ? HealthCheckResult.Degraded(warning + leases, data: data)
             : HealthCheckResult.Healthy(
@@ -168,7 +169,7 @@ internal static class FloodHealthChecks
             // They must not degrade the health check forever, so skip the job's subscription if the job is no longer
             // failing, or if this node does not run the job, for example because it was removed from the code.
             if (subscriber.Topic == RecurringJobStore.TopicOf(subscriber.Name)
-                && GroupRegistry.Find(flood, GroupDefinition.IdOf(subscriber.Topic, subscriber.Name))
+                && flood.Services.Members.Find(GroupDefinition.IdOf(subscriber.Topic, subscriber.Name))
                     is null or { JobStatus.IsFailing: false }) continue;
             if (subscriber.SetAside > 0)
                 return $"the durable subscription '{subscriber.Name}' has {subscriber.SetAside} dead-lettered "

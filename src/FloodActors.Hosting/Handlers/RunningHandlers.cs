@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Akka;
 using Akka.Actor;
 using Akka.Hosting;
-using FloodActors.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -160,8 +159,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         if (_sinceStop.IsRunning || Floods.IsEmpty) return;
         _lifetime?.StopApplication();
         using var timeout = new CancellationTokenSource(DisposalTimeout);
-        var members = GroupRegistry.All.Where(member => Floods.Any(flood => flood.Actor.Equals(member.Flood.Actor)))
-            .Select(member => member.StopAsync(timeout.Token));
+        var members = Floods.Select(flood => flood.Services.Members.StopAllAsync(timeout.Token));
         await Task.WhenAll(members.Prepend(StopAllAsync(timeout.Token))).ConfigureAwait(false);
         await Task.WhenAll(Floods.Select(flood => flood.DrainSubscriptionsAsync(timeout.Token))).ConfigureAwait(false);
     }
@@ -191,7 +189,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         ThrowIfNameIsShared();
         foreach (var (registration, flood) in floods) GroupRegistrations.Check(services, registration, flood);
         foreach (var outbox in services.GetServices<IOutboxStatus>())
-            if (outbox.Fence is { } fence) OutboxFences.Of(FloodOf(outbox.FloodName, "The outbox")).Add(fence);
+            if (outbox.Fence is { } fence) FloodOf(outbox.FloodName, "The outbox").Services.Fences.Add(fence);
         // The host stops the actor system first if the handlers were registered before it.
         if (services.GetService<ActorSystem>() is { } system && HostedFloodRegistry.Of(system) is not null)
             CoordinatedShutdown.Get(system).AddTask(HostShutdownConfig.DrainPhase, "stop handler classes", async () =>
@@ -233,8 +231,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         throw new FloodConfigurationException(
             $"{user} needs a store, and the flood '{name}' has none. Add this line to the flood's "
             + "section of appsettings.json on every instance:\n\"Store\": { \"Path\": \"data/flood.db\" },\n"
-            + "Each instance needs its own store file. The store also needs a package:\n"
-            + "dotnet add package FloodActors.Store");
+            + "Each instance needs its own store file.");
     }
 
     private sealed class RunningHandler(HandlerRegistration registration, StopHandler stop)

@@ -19,7 +19,7 @@ internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFlo
     {
         var registration = _catalog.Find(job, Flood);
         var append = await registration.EncodeAsync(scope, Flood, job!, cancellation).ConfigureAwait(false);
-        return await Flood.AppendJobAsync(registration.Topic, append, cancellation).ConfigureAwait(false);
+        return await JobAppender.AppendAsync(Flood, registration.Topic, append, cancellation).ConfigureAwait(false);
     }
 
     public async Task<MessageId> ScheduleAsync<TJob>(
@@ -27,9 +27,9 @@ internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFlo
     {
         var registration = _catalog.Find(job, Flood);
         var append = await registration.EncodeAsync(scope, Flood, job!, cancellation).ConfigureAwait(false);
-        var (id, change) = await Flood.IssueJobScheduleAsync(registration.Topic, append, dueAt)
+        var (id, change) = await Flood.Services.Schedule.IssueJobAsync(registration.Topic, append, dueAt)
             .WaitAsync(cancellation).ConfigureAwait(false);
-        await FloodTogether.ApplyScheduleChangeAsync(Flood, registration.Topic, change, required: null, cancellation)
+        await Flood.Services.Schedule.ApplyAsync(registration.Topic, change, required: null, cancellation)
             .ConfigureAwait(false);
         return id;
     }

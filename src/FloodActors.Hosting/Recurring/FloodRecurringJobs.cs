@@ -87,7 +87,7 @@ internal sealed class FloodRecurringJobs(IServiceProvider root, string floodName
         foreach (var job in root.GetServices<OccurrencePublisher>().Where(job => job.FloodName == floodName))
         {
             var (store, topic) = (new RecurringJobStore(Flood, job.Name), RecurringJobStore.TopicOf(job.Name));
-            while (GroupRegistry.Find(Flood, GroupDefinition.IdOf(null, topic)) is null
+            while (Flood.Services.Members.Find(GroupDefinition.IdOf(null, topic)) is null
                 || (await store.ReadAsync().ConfigureAwait(false)).Schedule is null)
                 await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using FloodActors.Groups;
 using FloodActors.Jobs;
 
 namespace FloodActors.Hosting;
@@ -46,10 +47,9 @@ public sealed record JobOccurrence(
         var until = flood.Settings.StorePath.Length == 0 ? (DurabilityLevel?)null
             : await flood.Invoke(node => node.DueMessageDurability).ConfigureAwait(false);
         var result = await AppendAsync(until).ConfigureAwait(false);
-        if (until is null || result.IsOnDisk || result.PeerDisks > 0) return result;
-        // The short wait is meant for a peer. A slow local disk gets the usual timeout.
-        var repeated = await AppendAsync(DurabilityLevel.OnDisk).ConfigureAwait(false);
-        FloodDurabilityException.ThrowIfNotReached(repeated, DurabilityLevel.OnDisk, topic.Name);
+        if (until is not null)
+            await StoreConfirmation.EnsureAsync(result, AppendAsync, topic.Name, isPeerEnough: true)
+                .ConfigureAwait(false);
         return result;
 
         Task<Appended> AppendAsync(DurabilityLevel? level) =>

@@ -24,7 +24,7 @@ internal sealed class OccurrenceHandler(
 
     public override string JobSchedule => schedule.Registered.ToString();
 
-    public Task<GroupConsumer> JoinAsync(CancellationToken cancellation) => FloodTogether.JoinAsync(
+    public Task<GroupConsumer> JoinAsync(CancellationToken cancellation) => FloodGroupExtensions.JoinAsync(
         JobOccurrence.TopicOf(flood, job), job, this,
         new ConsumerOptions<JobOccurrence>
         {

@@ -33,7 +33,7 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
     public async Task<bool> WakeIfDueAsync(Flood flood)
     {
         if (Runs is { } runs) await runs.Updated.ConfigureAwait(false);
-        if (OutboxFences.Of(flood).OfRecurringJobs is { IsExcluded: true }) return false;
+        if (flood.Services.Fences.OfRecurringJobs is { IsExcluded: true }) return false;
         var (stored, _, change) = await new RecurringJobStore(flood, name).ReadAsync().ConfigureAwait(false);
         var now = flood.ScheduleTime;
         if (stored?.Next > now && schedule.With(change).Adopt(stored, default, now) is null) return false;
@@ -63,7 +63,7 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
     {
         var (flood, store) = (member.Flood, new RecurringJobStore(member.Flood, name));
         var blockedUntil = startedAt;
-        var fence = OutboxFences.Of(flood).OfRecurringJobs;
+        var fence = flood.Services.Fences.OfRecurringJobs;
         using var timer = new Timer(_ => _wakeUps.Writer.TryWrite(true));
         try
         {

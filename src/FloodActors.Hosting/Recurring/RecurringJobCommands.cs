@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using FloodActors.Groups;
 using FloodActors.Groups.Records;
 using FloodActors.Jobs;
 

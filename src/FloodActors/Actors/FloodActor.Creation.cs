@@ -62,7 +62,7 @@ public sealed partial class FloodActor
         (shared.Subscribers, shared.Sinks) = (_node.State.Subscribers, _sinks);
         if (validator is not null) validator.Counters = _node.State.Counters;
         return shared.Diagnostics =
-            new NodeDiagnostics(Self.Path.Name, _node, shared.RejectedAppends, shared.GroupLags, validator, _log)
+            new NodeDiagnostics(Self.Path.Name, _node, shared.RejectedAppends, () => shared.Services, validator, _log)
             {
                 Throttle = shared.Throttle,
                 CertificateExpiry = TransportFastPath.Of(Context.System).CertificateExpiry,

@@ -20,6 +20,7 @@ internal sealed record FloodFacadeState(
     FloodCallbacks? Callbacks) : INoSerializationVerificationNeeded, ICompletion<FlushResult>
 {
     private readonly TaskCompletionSource<FloodEnd> _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private FloodServices? _services;
     private RecoveredState? _recoveredState;
     private long _lastNonce = Random.Shared.NextInt64(long.MinValue, long.MaxValue);
 
@@ -49,10 +50,8 @@ internal sealed record FloodFacadeState(
     /// </summary>
     public Action? LinkObserver { get; set; }
 
-    /// <summary>Null until the node has asked a query or registered a responder.</summary>
-    public IQueryResponders? Responders { get; set; }
-
-    public ConsumerGroupLagRegistry GroupLags { get; } = new();
+    /// <summary>Null until the node has its first <see cref="Flood"/> object.</summary>
+    public FloodServices? Services => _services;
 
     /// <summary>The instances of <see cref="Flood.StateOf{T}()"/>, guarded by a lock on this dictionary.</summary>
     public Dictionary<Type, object> FeatureStates { get; } = [];
@@ -74,6 +73,9 @@ internal sealed record FloodFacadeState(
 
     /// <summary>The node's store; null until it is opened, or if no store is configured.</summary>
     public IMessageStore? Store { get; private set; }
+
+    /// <summary>Returns false if another <see cref="Flood"/> object of the node has supplied the services.</summary>
+    public bool TryAttach(FloodServices services) => Interlocked.CompareExchange(ref _services, services, null) is null;
 
     /// <summary>Opens the store and loads the recovered state. Does nothing if the store is already open.</summary>
     /// <exception cref="FloodConfigurationException">The store cannot be opened or read.</exception>

@@ -105,7 +105,7 @@ public sealed partial class Flood
     }
 
     /// <summary>Queues a request, and completes with the node's result.</summary>
-    private Task<AppendResult> EnqueueAsync(in PreparedAppend append)
+    internal Task<AppendResult> EnqueueAsync(in PreparedAppend append)
     {
         if (append.Rejection is { } rejection) return Task.FromResult<AppendResult>(new Rejected(rejection));
         var request = append.Request;

@@ -10,7 +10,7 @@ public sealed partial class Flood
 {
     private readonly ConcurrentDictionary<string, bool> _loggedDeadLetterDefects = [];
 
-    private IMessageStore RequiredStore =>
+    internal IMessageStore RequiredStore =>
         _shared.Store ?? throw new InvalidOperationException("This node has no store: set flood.store.path.");
 
     /// <summary>
@@ -66,7 +66,8 @@ public sealed partial class Flood
     internal async Task<bool> ChangeDeadLettersAsync(DeadLetterCommand command)
     {
         var (name, topic, cause, messages) = command;
-        var copies = cause == DeadLetterCause.None && await IsGroupAsync(name, topic).ConfigureAwait(false)
+        var copies = cause == DeadLetterCause.None
+            && await Services.Retention.IsGroupAsync(name, topic).ConfigureAwait(false)
             ? await SummarizeDeadLettersAsync(name, topic, messages?.Count == 1 ? messages.First() : null)
                 .ConfigureAwait(false)
             : [];
@@ -79,8 +80,7 @@ public sealed partial class Flood
         }).ConfigureAwait(false);
         // Replicate the discard now. The periodic scan of the store takes seconds, and a retry could come first.
         var ids = copies.Select(copy => copy.Id).Where(command.Affects).ToList();
-        if (ids.Count > 0 && IGroupAdministration.Of(this, topic!, name) is { } group)
-            await group.DiscardAsync(ids).ConfigureAwait(false);
+        if (ids.Count > 0) await Services.Administration(topic!, name).DiscardAsync(ids).ConfigureAwait(false);
         return hadAny;
     }
 
@@ -137,7 +137,7 @@ public sealed partial class Flood
         });
 
     /// <summary>Logs each damaged dead letter once, because dashboards and consumer groups poll their queues.</summary>
-    private void LogDamagedDeadLetter(string defect)
+    internal void LogDamagedDeadLetter(string defect)
     {
         if (_loggedDeadLetterDefects.TryAdd(defect, true)) Log.Warning("{Text}", defect);
     }

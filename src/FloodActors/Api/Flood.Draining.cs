@@ -16,12 +16,6 @@ public sealed partial class Flood
     /// <summary>The latest subscription for each durable name, until it is stopped.</summary>
     internal ConcurrentDictionary<(string Name, string Topic), FloodSubscription> DurableSubscriptions { get; } = new();
 
-    /// <summary>Makes this node's members leave their consumer groups. Null until a member has started.</summary>
-    internal Func<Task>? LeaveGroups { get; set; }
-
-    /// <inheritdoc cref="Actors.FloodFacadeState.Responders"/>
-    internal IQueryResponders? Responders { get => _shared.Responders; set => _shared.Responders = value; }
-
     /// <summary>
     /// Ends a host's wait for the responders. It leaves time for the leave and the host's remaining steps, because a
     /// responder may await a service that has already stopped.
@@ -53,7 +47,7 @@ public sealed partial class Flood
         var durable = EndDurableDeliveryAsync();
         var stops = HandlerSubscriptions.Keys.Where(subscription => subscription.DurableName is null)
             .Select(subscription => subscription.StopAsync(CancellationToken.None))
-            .Append(LeaveGroups?.Invoke() ?? Task.CompletedTask);
+            .Append(Services.Members.StopAllAsync(CancellationToken.None));
         return Task.WhenAll(durable, AwaitBrieflyAsync(stops, CancellationToken.None));
     }
 
@@ -103,8 +97,8 @@ public sealed partial class Flood
         ? Task.CompletedTask : DrainWithinAsync(phaseTimeout, _drainDeadline, DrainSubscriptionsAsync);
 
     /// <summary>Lets the query responders finish their calls.</summary>
-    internal Task DrainRespondersAsync(TimeSpan phaseTimeout) => Responders is null
-        ? Task.CompletedTask : DrainWithinAsync(phaseTimeout, ResponderDeadline, Responders.DrainAsync);
+    internal Task DrainRespondersAsync(TimeSpan phaseTimeout) => Services.Responders is not { } responders
+        ? Task.CompletedTask : DrainWithinAsync(phaseTimeout, ResponderDeadline, responders.DrainAsync);
 
     /// <summary>
     /// Runs a drain until the host's deadline, or for <c>leave-timeout</c> without a host. The drain leaves enough of

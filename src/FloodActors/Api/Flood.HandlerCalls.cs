@@ -12,6 +12,11 @@ public sealed partial class Flood
     internal TimeProvider? TestClock =>
         (Actor as ActorRefWithCell)?.Underlying.System.Settings.Setup.Get<IsolationSetup>().Value?.Clock;
 
+    /// <summary>The time that due times are compared with.</summary>
+    internal DateTimeOffset ScheduleTime => (TestClock ?? TimeProvider.System).GetUtcNow().ToUniversalTime();
+
+    internal long ScheduleTicks => ScheduleTime.UtcTicks;
+
     /// <summary>
     /// Calls a handler inside its span. The caller sees only the handler's outcome, never an exception from one of the
     /// application's activity listeners.

@@ -15,4 +15,7 @@ public sealed partial class Flood
         {
             Header = header,
         };
+
+    /// <summary>Warns if the node knows a topic whose name differs from this one only in case.</summary>
+    internal void CheckTopicCase(string topic) => Tell((_, _) => _shared.Diagnostics!.TopicCase.CheckTopic(topic));
 }

@@ -9,7 +9,7 @@ public sealed partial class Flood
     /// <summary>Lists this node's durable subscriptions, both active and inactive.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<IReadOnlyList<NamedSubscriber>> SubscribersAsync() =>
-        [.. (await Invoke(NamedSubscriber.AllOf).ConfigureAwait(false)).Select(_shared.GroupLags.Correct)];
+        [.. (await Invoke(NamedSubscriber.AllOf).ConfigureAwait(false)).Select(Services.Retention.WithLag)];
 
     /// <summary>
     /// Commits a durable subscription's offset, so that it resumes at the given position after a restart. All earlier
@@ -45,9 +45,10 @@ public sealed partial class Flood
     public async Task<bool> ForgetSubscriberAsync(string name, string? topic = null)
     {
         if (topic is not null && (name.StartsWith(ConsumerGroupKeyFormat.OffsetPrefix, StringComparison.Ordinal)
-            || await IsGroupAsync(name, topic).ConfigureAwait(false)))
+            || await Services.Retention.IsGroupAsync(name, topic).ConfigureAwait(false)))
         {
-            if (await ForgetGroupAsync(name, topic).ConfigureAwait(false) is { } isDeleted) return isDeleted;
+            var group = Services.Administration(topic, ConsumerGroupKeyFormat.GroupOfOffset(name));
+            if (await group.ForgetOffsetAsync(name).ConfigureAwait(false) is { } isDeleted) return isDeleted;
         }
         return await Invoke(node => node.State.Subscribers.Durable.Forget(name, topic)).ConfigureAwait(false);
     }

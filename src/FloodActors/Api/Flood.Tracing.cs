@@ -7,7 +7,7 @@ namespace FloodActors;
 public sealed partial class Flood
 {
     /// <summary>Starts the span of an append, unless its topic is one of the library's own.</summary>
-    private Activity? StartAppendSpan(TopicCodecAndKey? subject) =>
+    internal Activity? StartAppendSpan(TopicCodecAndKey? subject) =>
         FloodDiagnostics.IsTraced && subject?.Topic is var topic
             && topic?.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal) != true
             ? StartSpan(MessagingSpans.StartAppend, topic)
@@ -17,7 +17,7 @@ public sealed partial class Flood
     /// Adds the current activity's context and baggage to a header. As in <c>HttpClient</c>, they also travel when the
     /// activity is not sampled, so that receivers follow the sampling decision.
     /// </summary>
-    private PreparedAppend Traced(in PreparedAppend append) =>
+    internal PreparedAppend Traced(in PreparedAppend append) =>
         (Settings.Trace || (FloodDiagnostics.IsTraced && !Settings.IsTraceDisabled)) && Activity.Current is { } activity
             && append.Rejection is null && !ReservedTopics.Has(append.Request.Header)
             ? append with { Request = append.Request with { Header = WithContext(append.Request.Header, activity) } }

@@ -53,7 +53,7 @@ public sealed partial class Flood
     /// confirm the messages of the requests in progress.
     /// </summary>
     /// <exception cref="OperationCanceledException">The application is stopping.</exception>
-    private async Task<AppendResult> AwaitAppendAsync(Task<AppendResult> append)
+    internal async Task<AppendResult> AwaitAppendAsync(Task<AppendResult> append)
     {
         await ((Task)append).WaitAsync(_stopping.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!append.IsCompleted)

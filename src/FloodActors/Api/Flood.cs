@@ -4,7 +4,6 @@ using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using Akka.Actor;
 using FloodActors.Actors;
-using FloodActors.Groups.Ledger;
 using FloodActors.Nodes;
 
 namespace FloodActors;
@@ -49,8 +48,7 @@ public sealed partial class Flood : IExtension
             _ => shared.End(new FloodEnd(FloodEndCause.Stopped, "The flood's actor was stopped.")),
             TaskScheduler.Default);
         Released = system is null ? _terminated : WhenNameIsFreeAsync(system);
-        ConsumerGroupRetentionGuard.Start(this);
-        StartSchedulerOnFirstUse();
+        if (shared.TryAttach(new FloodServices(this))) Services.Start();
     }
 
     /// <summary>The flood's name. Floods with different names in one system are independent of each other.</summary>
@@ -71,6 +69,8 @@ public sealed partial class Flood : IExtension
 
     /// <summary>Completes when the actor has terminated and its name can be reused.</summary>
     internal Task Released { get; }
+
+    internal FloodServices Services => _shared.Services!;
 
     internal Payloads.PayloadCodec PayloadCodec => _shared.Codec;
 
@@ -207,7 +207,7 @@ public sealed partial class Flood : IExtension
     /// </returns>
     public async Task<FlushResult> LeaveAsync()
     {
-        Responders?.Withdraw();
+        Services.Responders?.Withdraw();
         Actor.Tell(new FloodCommand.Leave(), ActorRefs.NoSender);
         await Released.ConfigureAwait(false);
         return _shared.LeaveResult ?? new FlushResult([]);
@@ -265,7 +265,7 @@ public sealed partial class Flood : IExtension
     internal Task<T> Invoke<T>(Func<Node, T> query) => Ask<T>(answer => new FloodCommand.Read<T>(query, answer));
 
     /// <summary>Calls the node on its actor's thread, and waits until the node completes the call.</summary>
-    private Task<T> Call<T>(
+    internal Task<T> Call<T>(
         Action<Node, ICompletion<T>, MonotonicAndWallTime> call, CancellationToken cancellation = default) =>
         Ask<T>(answer => new FloodCommand.Call((node, now) => call(node, answer, now)), cancellation);
 

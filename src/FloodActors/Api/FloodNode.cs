@@ -6,7 +6,7 @@ using FloodActors.Queries;
 
 namespace FloodActors;
 
-/// <summary>A reachable node of the flood; see <see cref="FloodTogether.NodesAsync(Flood)"/>.</summary>
+/// <summary>A reachable node of the flood; see <see cref="FloodPresenceExtensions.NodesAsync(Flood)"/>.</summary>
 /// <param name="Address">The address of the node's flood, as other nodes dial it.</param>
 /// <param name="Name">The node's <c>node-name</c>, or its address if it does not advertise itself.</param>
 public sealed record FloodNode(string Address, string Name)

@@ -81,6 +81,10 @@ public static class FloodDiagnostics
     /// </summary>
     internal static bool WantsGauges => Array.Exists(Gauges, static gauge => gauge.Enabled);
 
+    /// <summary>The services of this process's running nodes.</summary>
+    internal static IEnumerable<FloodServices> Services =>
+        Nodes.Keys.Select(node => node.Services).OfType<FloodServices>();
+
     internal static void Add(NodeDiagnostics node) => Nodes.TryAdd(node, 0);
 
     internal static void Remove(NodeDiagnostics node) => Nodes.TryRemove(node, out _);

@@ -18,7 +18,7 @@ internal sealed record NodeGauges(
 /// their exceptions are caught: each is counted, and only the first is logged.
 /// </summary>
 internal sealed class NodeDiagnostics(
-    string name, Node node, RejectedAppendCounters rejectedAppends, ConsumerGroupLagRegistry groupLags,
+    string name, Node node, RejectedAppendCounters rejectedAppends, Func<FloodServices?> services,
     TimedValidatorDecorator? validator,
     ILoggingAdapter log)
 {
@@ -41,7 +41,10 @@ internal sealed class NodeDiagnostics(
 
     private readonly TagList _tags = new(
         [new(FloodDiagnostics.NameTag, name), new(FloodDiagnostics.NodeTag, node.Name)]);
-    private readonly SubscriberGauges _subscribers = new(groupLags);
+    private readonly SubscriberGauges _subscribers = new(services);
+
+    /// <inheritdoc cref="Actors.FloodFacadeState.Services"/>
+    public FloodServices? Services => services();
     private readonly AccidentalNetworkMergeDetector _mergeDetector = new(node, log);
     private readonly ConcurrentDictionary<(string? Topic, Type Type), bool> _loggedMismatches = new();
     private NodeGauges? _gauges;

@@ -8,7 +8,7 @@ namespace FloodActors.Diagnostics;
 /// Provides gauges for durable subscriptions. A node may have tens of thousands of them, so only those with dead
 /// letters or the oldest backlog are measured. The selection is refreshed every few seconds.
 /// </summary>
-internal sealed class SubscriberGauges(ConsumerGroupLagRegistry groupLags)
+internal sealed class SubscriberGauges(Func<FloodServices?> services)
 {
     /// <summary>The maximum number of subscriptions with their own time series.</summary>
     private const int MaxSeries = 100;
@@ -58,9 +58,10 @@ internal sealed class SubscriberGauges(ConsumerGroupLagRegistry groupLags)
 
     private IEnumerable<Measurement<long>> Measure(
         IEnumerable<NamedSubscriber> subscribers, TagList tags, Func<NamedSubscriber, long> read) =>
-        subscribers.Select(groupLags.Correct).Select(subscriber =>
+        subscribers.Select(subscriber =>
         {
-            if (!subscriber.IsPresent) subscriber = subscriber with { DueAt = groupLags.DueAt(subscriber) };
+            if (!subscriber.IsPresent && services()?.Retention is { } groups)
+                subscriber = groups.WithLag(subscriber) with { DueAt = groups.DueAt(subscriber) };
             var own = tags;
             own.Add(FloodDiagnostics.SubscriberTag, subscriber.Name);
             own.Add(FloodDiagnostics.TopicTag, subscriber.Topic ?? "");

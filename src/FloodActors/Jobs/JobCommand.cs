@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Text.Json;
-using FloodActors.Groups;
 using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
 using FloodActors.Nodes;
@@ -122,16 +121,21 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
         var envelope = new GroupMessageDto(
             GroupDefinition.IdOf(Topic, group!), Member.NewId(), PresenceService.NameOf(flood), ResumePosition: 0,
             ViewPosition: -1);
-        if (flood.Settings.StorePath.Length == 0) await IsStoredAsync(null).ConfigureAwait(false);
-        // The first append waits for this node's disk and for one peer's disk, with a short timeout so that a frozen
-        // peer cannot hold it up. If neither disk has confirmed the request by then, the local one may just be slow.
-        // The second append therefore repeats the request, and waits only for the local disk, with a longer timeout.
-        else if (!await IsStoredAsync(Node.JobDurability).ConfigureAwait(false)
-            && !await IsStoredAsync(DurabilityLevel.OnDisk).ConfigureAwait(false)) throw NotStored();
+        var hasStore = flood.Settings.StorePath.Length > 0;
+        var result = await AttemptAsync(hasStore ? Node.JobDurability : null).ConfigureAwait(false);
+        if (!hasStore) return;
+        try
+        {
+            await StoreConfirmation.EnsureAsync(result, AttemptAsync, GroupMessageDto.Topic, isPeerEnough: true)
+                .ConfigureAwait(false);
+        }
+        catch (FloodDurabilityException)
+        {
+            throw NotStored();
+        }
 
-        async Task<bool> IsStoredAsync(DurabilityLevel? until) => await GroupMessageDto.TopicOf(flood).AppendAsync(
-            GroupMessageCodec.Encode(envelope, request), new AppendOptions { Until = until }, cancellation)
-            .OrThrow().ConfigureAwait(false) is { IsOnDisk: true } or { PeerDisks: > 0 };
+        Task<Appended> AttemptAsync(DurabilityLevel? until) => GroupMessageDto.TopicOf(flood).AppendAsync(
+            GroupMessageCodec.Encode(envelope, request), new AppendOptions { Until = until }, cancellation).OrThrow();
     }
 
     /// <summary>

@@ -28,8 +28,6 @@ internal static class JobResponders
     /// </summary>
     private const int EnvelopeBytes = 2 << 10;
 
-    private static readonly PerFloodServiceCache<ResponderRegistry> Started = new(StartAsync);
-
     /// <summary>
     /// Registers the responders for other nodes' queries about jobs, in the background. The method does nothing if this
     /// node has no store.
@@ -37,7 +35,7 @@ internal static class JobResponders
     public static void Start(Flood flood)
     {
         if (flood.Settings.StorePath.Length > 0)
-            BackgroundWork.Start(flood, "answer questions about jobs", () => Started.GetAsync(flood));
+            BackgroundWork.Start(flood, "answer questions about jobs", flood.Services.JobRespondersAsync);
     }
 
     /// <summary>
@@ -47,7 +45,7 @@ internal static class JobResponders
     /// </summary>
     public static MemberJobReport[] ReportsOf(Flood flood, MessageId id, string? topic) =>
     [
-        .. GroupRegistry.Of(flood).Where(member => member.Definition.Topic is { } own && own == (topic ?? own))
+        .. flood.Services.Members.All.Where(member => member.Definition.Topic is { } own && own == (topic ?? own))
             .Select(member => member.DescribeJob(id)).OfType<MemberJobReport>()
             .Where(report => topic is not null || report.State is not (JobState.Unknown or JobState.Finished)),
     ];
@@ -73,7 +71,7 @@ internal static class JobResponders
         where TAnswer : class
     {
         var body = JsonSerializer.SerializeToUtf8Bytes(question, questionType);
-        var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
+        var service = await flood.Services.QueriesAsync().ConfigureAwait(false);
         try
         {
             var (_, responses) = await service.QueryAsync(
@@ -93,9 +91,9 @@ internal static class JobResponders
         }
     }
 
-    private static async Task<ResponderRegistry> StartAsync(Flood flood)
+    public static async Task<ResponderRegistry> RegisterAsync(Flood flood)
     {
-        var responders = (await ScatterGatherService.OfAsync(flood).ConfigureAwait(false)).Responders;
+        var responders = (await flood.Services.QueriesAsync().ConfigureAwait(false)).Responders;
         Register(
             responders, RetryingJobResponder.Query, RetryingJsonContext.Default.RetryingQuestion,
             RetryingJsonContext.Default.RetryingAnswer, question => RetryingJobResponder.AnswerAsync(flood, question));
@@ -108,7 +106,7 @@ internal static class JobResponders
         Register(
             responders, TriggerArbiter.Query, JobJsonContext.Default.TriggerQuestion,
             JobJsonContext.Default.TriggerAnswer, question => TriggerArbiter.AnswerAsync(flood, question));
-        (await PresenceService.OfAsync(flood).ConfigureAwait(false)).Describe(own => own with { ControlsJobs = true });
+        (await flood.Services.PresenceAsync().ConfigureAwait(false)).Describe(own => own with { ControlsJobs = true });
         return responders;
     }
 

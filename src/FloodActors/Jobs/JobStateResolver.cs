@@ -1,3 +1,4 @@
+using FloodActors.Groups;
 using FloodActors.Groups.Records;
 
 namespace FloodActors.Jobs;

@@ -1,8 +1,6 @@
 using System.Diagnostics;
-using FloodActors.Groups;
 using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
-using FloodActors.Presence;
 
 namespace FloodActors.Jobs;
 
@@ -37,7 +35,7 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly JobLogSearcher _log = JobLogSearcher.Of(flood);
-    private readonly GroupCatalog _catalog = GroupCatalog.Of(flood);
+    private readonly GroupCatalog _catalog = flood.Services.Catalog;
 
     public static Task<JobLookup> ReadAsync(
         Flood flood, MessageId id, CancellationToken cancellation, bool skipsMembers = false)
@@ -60,7 +58,7 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
             return await DescribeCancelledAsync(cancelled.Topic, cancelled.Tombstone).ConfigureAwait(false);
         if ((message?.Topic ?? await FindTopicElsewhereAsync().ConfigureAwait(false)) is not { } topic)
             return JobLookup.NotFound(message is null
-                ? NotFound + OutboxFences.Of(flood).StandbyHint : "The message has no topic, so it is no job.");
+                ? NotFound + flood.Services.Fences.StandbyHint : "The message has no topic, so it is no job.");
         for (long? awaitedSince = null; ;)
         {
             var groups = await _catalog.GroupsOfAsync(topic).ConfigureAwait(false);
@@ -163,7 +161,7 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     /// </summary>
     private async Task<JobLookup> ForwardAsync()
     {
-        var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+        var presence = await flood.Services.PresenceAsync().ConfigureAwait(false);
         for (var start = Stopwatch.GetTimestamp(); !presence.Present.Any(node => node.ControlsJobs);)
         {
             if (Stopwatch.GetElapsedTime(start) > TransitTimeout)

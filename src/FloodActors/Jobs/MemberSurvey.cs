@@ -1,4 +1,5 @@
 using FloodActors.Groups;
+using FloodActors.Groups.Records;
 using FloodActors.Presence;
 
 namespace FloodActors.Jobs;
@@ -35,7 +36,7 @@ internal static class MemberSurvey
         Flood flood, MessageId id, string? topic, Func<string, bool> selects, Func<List<MemberAnswer>, bool> isEnough,
         CancellationToken cancellation)
     {
-        var presence = await PresenceService.OfAsync(flood).WaitAsync(cancellation).ConfigureAwait(false);
+        var presence = await flood.Services.PresenceAsync().WaitAsync(cancellation).ConfigureAwait(false);
         var answers = JobResponders.ReportsOf(flood, id, topic)
             .Select(report => new MemberAnswer(IdOf(report), PresenceService.NameOf(flood), report))
             .Where(answer => selects(answer.GroupId)).ToList();

@@ -1,5 +1,4 @@
 using System.Text;
-using FloodActors.Groups.Ledger;
 using FloodActors.Keys;
 
 namespace FloodActors.Jobs;
@@ -13,12 +12,12 @@ internal static class ScheduledJob
     /// <summary>Returns the status of a job that waits in the schedule; otherwise null.</summary>
     public static async Task<JobStatus?> FindWaitingAsync(Flood flood, MessageId id)
     {
-        if (await flood.FindScheduledJobAsync(id).ConfigureAwait(false) is not { } job) return null;
+        if (await flood.Services.Schedule.FindJobAsync(id).ConfigureAwait(false) is not { } job) return null;
         // Add the job's topic to GroupCatalog, this node's list of known consumer groups and their topics. If the job
         // is cancelled later, only a tombstone remains, under a key that is made of the topic and the id.
         // FindCancelledAsync is given only the id, so it finds the tombstone by trying each job topic in that list.
-        GroupCatalog.Of(flood).DeclareJob(JobTopics.NameIn(job.Topic)!);
-        var groups = (await GroupCatalog.Of(flood).GroupsOfAsync(job.Topic).ConfigureAwait(false)).Keys
+        flood.Services.Catalog.DeclareJob(JobTopics.NameIn(job.Topic)!);
+        var groups = (await flood.Services.Catalog.GroupsOfAsync(job.Topic).ConfigureAwait(false)).Keys
             .Order(StringComparer.Ordinal).Select(name => new JobGroupStatus(name, JobState.Waiting));
         return new JobStatus { Topic = job.Topic, DueAt = job.DueAt, Groups = [.. groups] };
     }
@@ -30,7 +29,7 @@ internal static class ScheduledJob
     public static async Task<(string Topic, FloodMessage Tombstone)?> FindCancelledAsync(Flood flood, MessageId id)
     {
         var text = Encoding.UTF8.GetBytes(id.ToString());
-        var keys = (await GroupCatalog.Of(flood).AllAsync().ConfigureAwait(false))
+        var keys = (await flood.Services.Catalog.AllAsync().ConfigureAwait(false))
             .Where(group => group.Topic == JobTopics.Of(group.Group)).Select(job => (
                 job.Topic, Header: ScheduleChange.CreateHeader(Encoding.UTF8.GetBytes(job.Topic), text, removes: true)))
             .ToList();

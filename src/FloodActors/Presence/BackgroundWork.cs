@@ -41,5 +41,5 @@ internal static class BackgroundWork
     public static ExtendedActorSystem SystemOf(Flood flood) =>
         (ExtendedActorSystem)((ActorRefWithCell)flood.Actor).Underlying.System;
 
-    public static ILoggingAdapter LogOf(Flood flood) => EscapingLogger.For(SystemOf(flood), typeof(FloodTogether));
+    public static ILoggingAdapter LogOf(Flood flood) => EscapingLogger.For(SystemOf(flood), typeof(Flood));
 }

@@ -12,8 +12,6 @@ internal sealed class PresenceService
 {
     private const long NotifyDelayMs = LinkStateDatabase.CoalesceMs / 2;
 
-    private static readonly PerFloodServiceCache<PresenceService> Services = new(StartAsync);
-
     /// <summary>
     /// The TTL of this node's advertisement, when it must expire by itself. It is long enough to survive two missed
     /// renewals.
@@ -101,9 +99,6 @@ internal sealed class PresenceService
     }
 
     private static long Now => Environment.TickCount64;
-
-    /// <summary>Returns the flood's service, and starts it on the first call.</summary>
-    public static Task<PresenceService> OfAsync(Flood flood) => Services.GetAsync(flood);
 
     /// <summary>Returns the name under which a node advertises itself.</summary>
     public static string NameOf(Flood flood)
@@ -239,7 +234,7 @@ internal sealed class PresenceService
 
     private static TaskCompletionSource NewSignal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private static async Task<PresenceService> StartAsync(Flood flood)
+    public static async Task<PresenceService> StartAsync(Flood flood)
     {
         var presence = new PresenceService(flood);
         await presence.PublishFirstAsync().ConfigureAwait(false);

@@ -10,7 +10,6 @@ namespace FloodActors.Queries;
 /// <param name="presence">Publishes the advertisement.</param>
 /// <param name="router">Sends the responses.</param>
 internal sealed class ResponderRegistry(Flood flood, PresenceService presence, DirectMessageRouter router)
-    : IQueryResponders
 {
     private const int MaxFailureLength = 4096;
     private const int StopPollMs = 10;
@@ -99,6 +98,7 @@ internal sealed class ResponderRegistry(Flood flood, PresenceService presence, D
         lock (_gate) _unanswered.Remove(request.Id);
     }
 
+    /// <summary>Tells the other nodes to send no further queries. Queries that still arrive are answered.</summary>
     public void Withdraw()
     {
         lock (_gate)
@@ -109,6 +109,8 @@ internal sealed class ResponderRegistry(Flood flood, PresenceService presence, D
         BackgroundWork.Start(flood, "withdraw the responders", () => presence.PublishAsync(WithCurrentResponders));
     }
 
+    /// <summary>Withdraws the responders, and waits until the callers on other nodes have their answers.</summary>
+    /// <param name="deadline">When this token fires, the running calls are abandoned with a warning.</param>
     public async Task DrainAsync(CancellationToken deadline)
     {
         Withdraw();

@@ -16,8 +16,6 @@ internal sealed class ScatterGatherService
     /// </summary>
     private static readonly TimeSpan DiscoveryTimeout = TimeSpan.FromSeconds(1);
 
-    private static readonly PerFloodServiceCache<ScatterGatherService> Services = new(StartAsync);
-
     private readonly Flood _flood;
     private readonly PresenceService _presence;
     private readonly DirectMessageRouter _router;
@@ -31,9 +29,6 @@ internal sealed class ScatterGatherService
     }
 
     public ResponderRegistry Responders { get; }
-
-    /// <summary>Returns the flood's service, and starts it on the first call.</summary>
-    public static Task<ScatterGatherService> OfAsync(Flood flood) => Services.GetAsync(flood);
 
     /// <summary>
     /// Sends a query to every node that answers it, or only to the node at the address <c>only</c>. A built-in query
@@ -72,11 +67,11 @@ internal sealed class ScatterGatherService
         return (nodes, query.Responses);
     }
 
-    private static async Task<ScatterGatherService> StartAsync(Flood flood)
+    public static async Task<ScatterGatherService> StartAsync(Flood flood)
     {
-        var service = new ScatterGatherService(flood, await PresenceService.OfAsync(flood).ConfigureAwait(false));
+        var service = new ScatterGatherService(flood, await flood.Services.PresenceAsync().ConfigureAwait(false));
         await service._router.StartAsync().ConfigureAwait(false);
-        flood.Responders = service.Responders;
+        flood.Services.Responders = service.Responders;
         BackgroundWork.AfterEnd(flood, service.Responders.StopAll);
         BackgroundWork.Start(flood, "end the queries to nodes that have left", service.WatchDeparturesAsync);
         return service;

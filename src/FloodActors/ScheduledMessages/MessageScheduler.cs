@@ -7,7 +7,7 @@ using FloodActors.Presence;
 namespace FloodActors.ScheduledMessages;
 
 /// <summary>The singleton task that publishes the batches of the <see cref="ScheduleIndex"/>.</summary>
-internal sealed class MessageScheduler : IMessageScheduler
+internal sealed class MessageScheduler
 {
     public const string Name = "flood-scheduler";
 
@@ -79,7 +79,8 @@ internal sealed class MessageScheduler : IMessageScheduler
             while (!cancellation.IsCancellationRequested)
             {
                 var ticks = _flood.ScheduleTicks;
-                var (batch, until, nextDue) = await _flood.TakeScheduledBatchAsync(ticks).ConfigureAwait(false);
+                var (batch, until, nextDue) = await _flood.Services.Schedule.TakeBatchAsync(ticks)
+                    .ConfigureAwait(false);
                 if (batch.Count > 0)
                 {
                     if (await RemoveFencedAsync(batch).ConfigureAwait(false) is [_, ..] allowed)
@@ -107,7 +108,7 @@ internal sealed class MessageScheduler : IMessageScheduler
     /// </summary>
     private async Task<List<ScheduledMessage>> RemoveFencedAsync(List<ScheduledMessage> batch)
     {
-        var fences = OutboxFences.Of(_flood);
+        var fences = _flood.Services.Fences;
         if (fences.IsEmpty) return batch;
         var verdicts = new Dictionary<ScheduledMessage, FenceVerdict>();
         // CheckAsync looks up whether a message's outbox row still exists, and reads a range of row ids with each
@@ -132,7 +133,8 @@ internal sealed class MessageScheduler : IMessageScheduler
                 if (results.Count > 0 && chunk.Any(one => one.IsSuperseded)) return;
                 var messages = chunk.Select(one => (one.Kind, HeaderOf(one), one.Body.ToArray()));
                 var appended =
-                    await _flood.AppendDeferredAsync(messages, until).WaitAsync(cancellation).ConfigureAwait(false);
+                    await _flood.Services.Deferred.AppendAsync(messages, until)
+                        .WaitAsync(cancellation).ConfigureAwait(false);
                 results.AddRange(appended);
                 // End the batch if appends were throttled or no peer confirmed them. The next batch chooses its
                 // durability level from the links that are up by then.

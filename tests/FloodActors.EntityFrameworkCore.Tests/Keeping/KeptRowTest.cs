@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using FloodActors.Groups;
 using FloodActors.Jobs;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Keeping;
@@ -52,7 +51,7 @@ public abstract class KeptRowTest : OutboxTest
     protected static Task WaitForCallsAsync(Instance instance, params string[] values) => Eventually.Holds(
         () => !values.Except(WorkerOf(instance).Calls).Any(), $"the worker gets {string.Join(", ", values)}");
 
-    protected static string LeaseOf(Instance instance) => OutboxFences.Of(instance.Flood).DescribeLeases().Single();
+    protected static string LeaseOf(Instance instance) => instance.Flood.Services.Fences.DescribeLeases().Single();
 
     protected static Task WaitUntilWorkingAsync(Instance instance) =>
         Eventually.Holds(() => LeaseOf(instance).StartsWith("This flood works", StringComparison.Ordinal), "it works");

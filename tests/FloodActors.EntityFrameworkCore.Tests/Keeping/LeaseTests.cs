@@ -58,7 +58,7 @@ public class LeaseTests : KeptRowTest
         first.Faults.FailingText = null;
         await WaitUntilExcludedAsync(first);
         await Eventually.HoldsAsync(
-            async () => (await first.Flood.GetScheduledAsync()).Count == 1
+            async () => (await first.Flood.Services.Schedule.ListAsync()).Count == 1
                 && first.Flood.GetLocalGroups().Single(group => group.Topic == Topic).Lag == 1,
             "the replaced holder drops what the other has finished");
         Assert.Equal(["a1"], WorkerOf(first).Calls);
@@ -292,7 +292,7 @@ public class LeaseTests : KeptRowTest
         await WaitUntilWorkingAsync(await StartWithJobAsync(clock, Expiring));
         first.Faults.FailingText = null;
         await WaitUntilExcludedAsync(first);
-        OutboxFences.Of(first.Flood).Add(new WorkingFence());
+        first.Flood.Services.Fences.Add(new WorkingFence());
 
         var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => jobs.TurnOffAsync("nightly"));
         Assert.StartsWith("An override would have no effect here. The instance ", refusal.Message);

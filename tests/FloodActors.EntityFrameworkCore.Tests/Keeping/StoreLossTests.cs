@@ -82,7 +82,7 @@ public class StoreLossTests : KeptRowTest
         var second = await StartAsync(configure: services => services
             .AddDbContext<ShopDb>(options => Use(options).AddInterceptors(updates)));
         await second.WhenIdleAsync();
-        Assert.Equal((2500, 0), ((await second.Flood.GetScheduledAsync()).Count, updates.Count));
+        Assert.Equal((2500, 0), ((await second.Flood.Services.Schedule.ListAsync()).Count, updates.Count));
         updates.FailingText = null;
         await CancelAsync(second, "7");
         await WaitForKeptAsync(2499);
@@ -126,7 +126,7 @@ public class StoreLossTests : KeptRowTest
         await freezer.ThawAsync(Task.CompletedTask);
 
         await second.WhenIdleAsync();
-        Assert.Empty(await second.Flood.GetScheduledAsync());
+        Assert.Empty(await second.Flood.Services.Schedule.ListAsync());
         await WaitForKeptAsync(0);
     }
 
@@ -150,7 +150,7 @@ public class StoreLossTests : KeptRowTest
         await freezer.ThawAsync(Task.CompletedTask);
 
         await second.WhenIdleAsync();
-        Assert.Single(await second.Flood.GetScheduledAsync());
+        Assert.Single(await second.Flood.Services.Schedule.ListAsync());
         await WaitForKeptAsync(2);
     }
 
@@ -167,7 +167,7 @@ public class StoreLossTests : KeptRowTest
 
         var successor = await StartAsync();
         await successor.WhenIdleAsync();
-        Assert.Single(await successor.Flood.GetScheduledAsync());
+        Assert.Single(await successor.Flood.Services.Schedule.ListAsync());
     }
 
     [Fact]
@@ -183,7 +183,7 @@ public class StoreLossTests : KeptRowTest
         var second = await StartAsync();
         await WaitForKeptAsync(1);
         Assert.Equal(["dead"], WorkerOf(second).Calls);
-        Assert.Equal("one", Assert.Single(await second.Flood.GetScheduledAsync()).Id);
+        Assert.Equal("one", Assert.Single(await second.Flood.Services.Schedule.ListAsync()).Id);
     }
 
     [Fact]

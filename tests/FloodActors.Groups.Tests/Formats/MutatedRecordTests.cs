@@ -107,7 +107,7 @@ public sealed class MutatedRecordTests : InFolder
     public async Task Advertisement_with_an_empty_or_foreign_address_is_skipped()
     {
         await using var node = new DurableNode("node", Folder).Start();
-        var presence = await PresenceService.OfAsync(node.Flood);
+        var presence = await node.Flood.Services.PresenceAsync();
         await AppendAsync(node, NodeAdvertisement.Topic, "empty", Minimal(""));
         await AppendAsync(node, NodeAdvertisement.Topic, "another key", Minimal(AddressOf(1)));
         await Eventually.Holds(
@@ -134,7 +134,7 @@ public sealed class MutatedRecordTests : InFolder
     public async Task Node_replaces_an_invalid_record_under_its_own_key()
     {
         await using var node = new DurableNode("node", Folder).Start();
-        var presence = await PresenceService.OfAsync(node.Flood);
+        var presence = await node.Flood.Services.PresenceAsync();
         await AppendAsync(node, NodeAdvertisement.Topic, presence.Address, "{}"u8.ToArray());
         await Eventually.HoldsAsync(
             async () => await presence.ReadPeerAsync(presence.Address) is not null, "the record is valid again");

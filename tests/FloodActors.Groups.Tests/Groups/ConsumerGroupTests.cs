@@ -3,6 +3,7 @@ using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Text.Json;
 using Akka.Event;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.Groups.Tests;
 
@@ -143,7 +144,7 @@ public sealed class ConsumerGroupTests : InFolder
         await using var node = new DurableNode("one", Folder).Start();
         await node.Orders.PublishAsync(new Order(1, ""));
         var own = Assert.Single((await node.Flood.DataAsync()).Messages);
-        var copy = Groups.MessageCopyStore.Import(node.Flood, own.Id, Flood.ExportMessage(own));
+        var copy = Groups.MessageCopyStore.Import(node.Flood, own.Id, MessageCopyCodec.Encode(own));
 
         Assert.Equal($"the message {own.Id} at position {own.Position}", Subscriptions.DeadLetterQueues.Describe(own));
         Assert.Equal($"the message {own.Id}", Subscriptions.DeadLetterQueues.Describe(copy));

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using FloodActors.Groups.Ledger;
 using FloodActors.Storage;
 
 namespace FloodActors.Groups.Tests;
@@ -48,7 +47,7 @@ public sealed class ContentIdGroupTests : InFolder
         await Eventually.HoldsAsync(
             async () =>
             {
-                await ConsumerGroupRetentionGuard.Of(second.Flood).UpdateOffsetsAsync();
+                await second.Flood.Services.Retention.UpdateOffsetsAsync();
                 return await second.Flood.SubscribersAsync() is [{ Name: "$group:billing", Behind: 0 }];
             },
             "the second node's offset has passed the job");

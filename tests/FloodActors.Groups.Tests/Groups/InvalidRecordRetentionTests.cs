@@ -1,5 +1,4 @@
 using System.Text.Json;
-using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
 using FloodActors.Storage;
 
@@ -59,7 +58,7 @@ public sealed class InvalidRecordRetentionTests : InFolder
 
     private static async Task<bool> IsRetainedAsync(DurableNode node, string topic)
     {
-        await ConsumerGroupRetentionGuard.Of(node.Flood).UpdateOffsetsAsync();
+        await node.Flood.Services.Retention.UpdateOffsetsAsync();
         var message = await node.Flood.ReadAsync(new() { Topic = topic }).SingleAsync();
         var offset = await node.Flood.Invoke(one => one.State.Subscribers.Durable.Offsets.Single().Position);
         return offset <= message.Position;

@@ -115,7 +115,7 @@ public sealed class JobQueueTests(ITestOutputHelper output) : InFolder
             await Eventually.Holds(() => _handled.Count == 20 && consumer.Status.Lag == 0, "the jobs are handled");
             // Starting 17,400 nodes would take too long, so the test supplies their completions.
             var completed = new WorkCompleted([.. Enumerable.Range(1, 17_400).Select(i => new MessageId((ulong)i, 1))]);
-            GroupRegistry.Find(node.Flood, "orders/billing")!.Enter(member =>
+            node.Flood.Services.Members.Find("orders/billing")!.Enter(member =>
             {
                 member.OnRecord(new Member(2, "two"), completed, member.Head, isFromThisStore: true);
                 member.Leave();
@@ -126,7 +126,7 @@ public sealed class JobQueueTests(ITestOutputHelper output) : InFolder
         Assert.False(checkpoints.Finished.HasOrigin(open.High));
 
         Assert.Equal(1, Assert.Single(await node.Flood.GetGroupsAsync()).Lag);
-        await ConsumerGroupRetentionGuard.Of(node.Flood).UpdateOffsetsAsync();
+        await node.Flood.Services.Retention.UpdateOffsetsAsync();
         Assert.Equal(1, (await node.Flood.SubscribersAsync()).Single(one => one.Name == "$group:billing").Behind);
     }
 

@@ -34,7 +34,7 @@ public sealed class LargeGroupHeadersTests : InFolder
         await Eventually.Holds(() => values.Values.Any(v => v.DeadLetter is not null), "the dead letter is replicated");
         var replicated = values.Values.Single(v => v.DeadLetter is not null).DeadLetter!;
         // An earlier release imports only this part. Baggage must not stop it, and headers must not be left out.
-        var exported = other.Flood.ImportMessage(replicated.Message, 0);
+        var exported = MessageCopyCodec.Decode(other.Flood, replicated.Message, 0);
         Assert.Equal(size == 10, exported.Header!.Length <= MessageHeader.MaxLength);
 
         await Eventually.Holds(() => consumer.Status.DeadLetters == 1, "the order is dead-lettered");

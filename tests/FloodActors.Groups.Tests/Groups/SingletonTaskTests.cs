@@ -1,3 +1,5 @@
+using FloodActors.Groups.Records;
+
 namespace FloodActors.Groups.Tests;
 
 /// <summary>Singleton tasks on real nodes.</summary>

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Remote;
 using Akka.Remote.Transport;
 using FloodActors.Cluster;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.Groups.Tests;
 

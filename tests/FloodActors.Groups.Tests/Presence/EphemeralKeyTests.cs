@@ -13,7 +13,7 @@ public sealed class EphemeralKeyTests : InFolder
         await using var third = new DurableNode("third", Folder, second).Start();
         // A key whose writer has not been seen as reachable yet would get a much longer grace period.
         var services = await Task.WhenAll(
-            new[] { first, second, third }.Select(node => PresenceService.OfAsync(node.Flood)));
+            new[] { first, second, third }.Select(node => node.Flood.Services.PresenceAsync()));
         await Eventually.Holds(
             () => services.All(presence => presence.EphemeralKeys.ReachableNodes == 3), "all nodes see each other");
         await WriteEphemeral(second, "ann");
@@ -87,7 +87,7 @@ public sealed class EphemeralKeyTests : InFolder
         await WriteEphemeral(isolated, "bob");
         await UntilKeysAre(isolated, "ann bob");
         await UntilKeysAre(owner, "ann bob");
-        var presence = await PresenceService.OfAsync(owner.Flood);
+        var presence = await owner.Flood.Services.PresenceAsync();
         await Eventually.Holds(() => presence.EphemeralKeys.ReachableNodes == 3, "the owner has seen all nodes");
 
         await isolated.Flood.DisconnectAsync(observer.Address);

@@ -29,8 +29,9 @@ public sealed class ScheduleCopyTests : InFolder
         await using var replica = await JoinAsync("replica", scheduler, OrdersOff);
         await using var author = Create("author").Start();
         var append = author.Orders.PreparePublish(new Order(1, "ann"), new(), default);
-        var (id, change) = await author.Flood.IssueScheduleAsync("orders", append, DateTimeOffset.UtcNow, null);
-        await scheduler.Flood.ChangeScheduleAsync(change);
+        var (id, change) =
+            await author.Flood.Services.Schedule.IssueAsync("orders", append, DateTimeOffset.UtcNow, null);
+        await scheduler.Flood.Services.Schedule.ChangeAsync(change);
         await Eventually.Holds(() => log.Any(line => line.Contains(id)), "the message is reported");
         Assert.Contains(OrdersOff, await MessageScheduler.FindProblemAsync(scheduler.Flood));
         // The message leaves the memory of both nodes, so a new node cannot catch up on it.
@@ -50,9 +51,10 @@ public sealed class ScheduleCopyTests : InFolder
         await using var other = await JoinAsync("other", shop, OrdersOff);
         var id = await ScheduleAsync(shop, 1);
         await Eventually.HoldsAsync(
-            async () => log.Any(line => line.Contains(id)) || (await shop.Flood.GetScheduledAsync()).Count == 0,
+            async () => log.Any(line => line.Contains(id))
+                || (await shop.Flood.Services.Schedule.ListAsync()).Count == 0,
             "the second attempt has ended");
-        Assert.Single(await shop.Flood.GetScheduledAsync());
+        Assert.Single(await shop.Flood.Services.Schedule.ListAsync());
         Assert.Contains("no peer has stored", await MessageScheduler.FindProblemAsync(shop.Flood));
 
         await using var replica = await JoinAsync("replica", shop);
@@ -71,7 +73,8 @@ public sealed class ScheduleCopyTests : InFolder
             await Task.WhenAll(numbers.Select(number => ScheduleAsync(shop, number)));
         await Eventually.HoldsAsync(async () => (await StoredOrdersAsync(shop)).Length == 10_100, "all are published");
         await Eventually.HoldsAsync(
-            async () => (await shop.Flood.GetScheduledAsync()).Count is 9_999 or 10_000, "the excess is removed");
+            async () => (await shop.Flood.Services.Schedule.ListAsync()).Count is 9_999 or 10_000,
+            "the excess is removed");
         await Eventually.Holds(() => log.Any(line => line.Contains("now removes")), "the removals are reported");
         Assert.Single(log, line => line.Contains("now removes"));
     }
@@ -100,8 +103,10 @@ public sealed class ScheduleCopyTests : InFolder
         await using var other = await JoinAsync("other", shop, OrdersOff);
         var until = DurabilityLevel.OnPeers(1) with { Timeout = 2 * Eventually.DefaultTimeout };
         var users = shop.Orders.PublishAsync(new Order(1, "ann"), new() { Durability = until });
-        var row = shop.Flood.Defer("orders", shop.Orders.PreparePublish(new Order(2, "bob"), new(), default));
-        var results = await shop.Flood.AppendDeferredAsync([(row.Kind, row.Header!, row.Body.ToArray())], until)
+        var row = shop.Flood.Services.Deferred.Defer(
+            "orders", shop.Orders.PreparePublish(new Order(2, "bob"), new(), default));
+        var results =
+            await shop.Flood.Services.Deferred.AppendAsync([(row.Kind, row.Header!, row.Body.ToArray())], until)
             .WaitAsync(Eventually.DefaultTimeout);
         Assert.True(results is [Appended { IsOnDisk: true, PeerDisks: 0 }]);
         Assert.False(users.IsCompleted);
@@ -117,7 +122,7 @@ public sealed class ScheduleCopyTests : InFolder
         node.Orders.ScheduleAsync(new Order(number, "ann"), DateTimeOffset.UtcNow);
 
     private static Task WaitForCountAsync(DurableNode node, int count) => Eventually.HoldsAsync(
-        async () => (await node.Flood.GetScheduledAsync()).Count == count, $"{count} messages are scheduled");
+        async () => (await node.Flood.Services.Schedule.ListAsync()).Count == count, $"{count} messages are scheduled");
 
     private static async Task<int[]> StoredOrdersAsync(DurableNode node) =>
         await node.Orders.ReadAsync().Select(order => order.Value.Number).ToArrayAsync();

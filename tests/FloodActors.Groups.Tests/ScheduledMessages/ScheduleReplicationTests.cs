@@ -40,7 +40,7 @@ public sealed class ScheduleReplicationTests : InFolder
         await node.WhenRetentionHasDeletedOrdersAsync();
         await node.DisposeAsync();
 
-        Assert.Single(await node.Start().Flood.GetScheduledAsync());
+        Assert.Single(await node.Start().Flood.Services.Schedule.ListAsync());
         await node.Flood.ResumeGroupAsync(MessageScheduler.Name);
         await WaitForCountAsync(node, 0);
         Assert.Equal(1, Assert.Single(await node.Orders.ReadAsync().ToListAsync()).Value.Number);
@@ -79,13 +79,13 @@ public sealed class ScheduleReplicationTests : InFolder
         if (isStopped) await second.DisposeAsync();
         var removals = await Task.WhenAll(ids.Skip(1)
             .Concat(Enumerable.Range(0, ScheduleIndex.MaxTombstones).Select(number => $"{number}"))
-            .Select(id => first.Flood.IssueCancellationAsync("orders", id)));
+            .Select(id => first.Flood.Services.Schedule.IssueCancellationAsync("orders", id)));
         // One call applies all removals, so the oldest tombstones are evicted before any is sent.
         Assert.True(await first.Flood.Invoke(
             node => removals.All(removal => node.State.Apply(removal.Change, node.At) is null)));
         if (isStopped) second.Start();
         await WaitForCountAsync(second, 1);
-        Assert.Equal(ids[0], Assert.Single(await first.Flood.GetScheduledAsync()).Id);
+        Assert.Equal(ids[0], Assert.Single(await first.Flood.Services.Schedule.ListAsync()).Id);
     }
 
     [Fact]
@@ -122,7 +122,7 @@ public sealed class ScheduleReplicationTests : InFolder
         var error = await Assert.ThrowsAsync<FloodRejectedException>(
             () => node.Flood.Topic<byte[]>("files").ScheduleAsync(large, Never));
         Assert.Equal(RejectReason.TooLarge, error.Rejection.Reason);
-        Assert.Empty(await node.Flood.GetScheduledAsync());
+        Assert.Empty(await node.Flood.Services.Schedule.ListAsync());
         Assert.Empty(await node.Flood.GetGroupsAsync());
     }
 
@@ -134,7 +134,7 @@ public sealed class ScheduleReplicationTests : InFolder
     }
 
     private static Task WaitForCountAsync(DurableNode node, int count) => Eventually.HoldsAsync(
-        async () => (await node.Flood.GetScheduledAsync()).Count == count, $"{count} messages are scheduled");
+        async () => (await node.Flood.Services.Schedule.ListAsync()).Count == count, $"{count} messages are scheduled");
 
     private DurableNode Start(string name, params string[] peers) => new DurableNode(name, Folder, peers)
     {

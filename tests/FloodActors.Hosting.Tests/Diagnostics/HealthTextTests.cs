@@ -1,4 +1,5 @@
 using FloodActors.Groups;
+using FloodActors.Groups.Records;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 

@@ -21,7 +21,8 @@ public sealed class ConsumerActorHostingTests : InFolder
             })
             .WithActors((system, registry) => registry.Register<AckingConsumerActor>(
                 system.ActorOf(Props.Create(() => new AckingConsumerActor(handled)))))
-            .WithFloodConsumer<AckingConsumerActor, string>("orders", "billing", new() { OrderingKey = order => order }));
+            .WithFloodConsumer<AckingConsumerActor, string>(
+                "orders", "billing", new() { OrderingKey = order => order }));
         var orders = host.Services.GetRequiredService<Flood>().Topic<JsonElement>("orders");
         for (var i = 0; i < 10; i++) await orders.AppendAsync(JsonSerializer.SerializeToElement($"{i}")).OrThrow();
         await Eventually.Holds(() => handled.Count == 10, "all ten messages are handled");

@@ -73,13 +73,13 @@ public sealed partial class EnqueueTests : EnqueueTest
         var published = await JobsOf(host).ScheduleAsync(Welcome, DateTimeOffset.UtcNow);
         await flood.Topic<int>("events").ScheduleAsync(1, dueAt, new() { Id = $"{new MessageId(1, 2)}" });
 
-        Assert.Equal((Topic, dueAt), await flood.FindScheduledJobAsync(cancelled));
+        Assert.Equal((Topic, dueAt), await flood.Services.Schedule.FindJobAsync(cancelled));
         Assert.True(await flood.CancelScheduledAsync(Topic, $"{cancelled}"));
 
         await ExpectAsync((Welcome, published));
-        Assert.NotNull(await flood.FindScheduledJobAsync(kept));
+        Assert.NotNull(await flood.Services.Schedule.FindJobAsync(kept));
         foreach (var id in new[] { cancelled, published, new MessageId(1, 2) })
-            Assert.Null(await flood.FindScheduledJobAsync(id));
+            Assert.Null(await flood.Services.Schedule.FindJobAsync(id));
     }
 
     [Fact]
@@ -125,7 +125,8 @@ public sealed partial class EnqueueTests : EnqueueTest
             (Welcome, early), (Welcome, await JobsOf(shop).EnqueueAsync(Welcome)),
             (Welcome, await JobsOf(shop).ScheduleAsync(Welcome, DateTimeOffset.UtcNow)));
         await Eventually.HoldsAsync(
-            async () => await FloodOf(mail).FindScheduledJobAsync(waiting) is not null, "the peer finds the job");
+            async () => await FloodOf(mail).Services.Schedule.FindJobAsync(waiting) is not null,
+            "the peer finds the job");
     }
 
     [Fact, Trait("Tier", "Integration")]

@@ -23,7 +23,7 @@ public sealed class ScheduledJobStatusTests : EnqueueTest
         var worker = await StartAsync(services => services.AddFloodJob<SendWelcome, Handler<SendWelcome>>("welcome"));
 
         await ExpectAsync((new SendWelcome(3), kept));
-        Assert.Null(await FloodOf(worker).FindScheduledJobAsync(scheduled));
+        Assert.Null(await FloodOf(worker).Services.Schedule.FindJobAsync(scheduled));
         var states = await Task.WhenAll(
             new[] { scheduled, enqueued, kept }.Select(id => JobsOf(worker).GetStatusAsync(id)));
         Assert.Equal([JobState.Cancelled, JobState.Cancelled, JobState.Succeeded], states.Select(one => one.State));

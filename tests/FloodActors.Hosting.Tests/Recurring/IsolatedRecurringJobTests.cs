@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Text.Json;
 using FloodActors.Compatibility;
 using FloodActors.Diagnostics;
+using FloodActors.Groups;
 using FloodActors.Groups.Records;
 using FloodActors.Jobs;
 using Guides;

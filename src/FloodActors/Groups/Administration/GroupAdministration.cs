@@ -1,6 +1,5 @@
 using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
-using FloodActors.Jobs;
 using FloodActors.Presence;
 using FloodActors.Storage;
 
@@ -13,7 +12,7 @@ namespace FloodActors.Groups;
 /// A discard is written both as a log record, which has its outcome, and as a checkpoint. Only the checkpoint outlives
 /// retention, and so reaches a member that returns later with its own copy of the dead letter.
 /// </remarks>
-internal sealed class GroupAdministration(Flood flood, string topic, string group) : IGroupAdministration
+internal sealed class GroupAdministration(Flood flood, string topic, string group)
 {
     private readonly string _id = GroupDefinition.IdOf(topic, group);
     private readonly string _keyHash = ConsumerGroupKeyFormat.Hash(topic, group);
@@ -32,21 +31,23 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         (await NonMemberGroupSnapshot.LoadAsync(flood, _keyHash).ConfigureAwait(false)).FirstOrDefault()
             ?? new NonMemberGroupSnapshot(topic, group, new GroupProgress());
 
+    /// <summary>Returns the names of the reachable nodes that run a member, including this node.</summary>
     public async Task<IReadOnlyList<string>> FindMembersAsync()
     {
-        if (GroupRegistry.Find(flood, _id)?.Status.State is not (null or GroupState.Stopped))
+        if (flood.Services.Members.Find(_id)?.Status.State is not (null or GroupState.Stopped))
             return [PresenceService.NameOf(flood)];
         // A node that has just started knows no members yet. Its peers may also have gone for good, so limit the wait.
         using var timeout = new CancellationTokenSource(flood.Settings.PeerTimeout);
         await flood.WaitForInitialSyncAsync("a group command", timeout.Token)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+        var presence = await flood.Services.PresenceAsync().ConfigureAwait(false);
         return [.. presence.Present.Where(node => node.Shares.Any(one => one.Name == _id)).Select(node => node.Name)];
     }
 
+    /// <summary>Deletes the group, which must have no members. Returns false if the flood has no such group.</summary>
     public async Task<bool> DeleteAsync()
     {
-        OutboxFences.Of(flood).ThrowIfStandby("Deleting a group");
+        flood.Services.Fences.ThrowIfStandby("Deleting a group");
         var state = await LoadAsync().ConfigureAwait(false);
         var job = topic == RecurringJobStore.TopicOf(group) ? new RecurringJobStore(flood, group) : null;
         // A job that is added again must not resume the run that it had left unfinished.
@@ -54,7 +55,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
             job is not null && await job.ReadAsync().ConfigureAwait(false) is (_, { Id: { } id }, _) ? [id] : [];
         var wasJob = job is not null && await job.DeleteAsync().ConfigureAwait(false);
         if (state is { Checkpoints.Count: 0, DeadLetterIds.Count: 0, Pause: null }) return wasJob;
-        var copies = await flood.IsGroupAsync(group, topic).ConfigureAwait(false)
+        var copies = await flood.Services.Retention.IsGroupAsync(group, topic).ConfigureAwait(false)
             ? await flood.ReadDeadLettersAsync(group, topic).ConfigureAwait(false) : [];
         await FinishAsync(
             state, [.. state.DeadLetterIds.Union(copies.Select(copy => copy.Message.Id)).Union(lastRun)],
@@ -63,13 +64,34 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
             .ConfigureAwait(false);
         if (state.Pause is not null)
             await _values.RemoveAsync(ConsumerGroupKeyFormat.Pause(_keyHash)).OrThrow().ConfigureAwait(false);
-        if (HasStore) await ConsumerGroupRetentionGuard.Of(flood).UpdateOffsetsAsync().ConfigureAwait(false);
+        if (HasStore) await flood.Services.Retention.UpdateOffsetsAsync().ConfigureAwait(false);
         return true;
     }
 
+    /// <summary>
+    /// Makes the changes on other nodes that deleting one of the group's offsets requires. Returns the result of the
+    /// deletion, or null if the caller is to delete the local offset.
+    /// </summary>
+    public async Task<bool?> ForgetOffsetAsync(string name)
+    {
+        if (flood.Services.Retention.HasMember(topic, group)) return false;
+        var isRunning = (await FindMembersAsync().ConfigureAwait(false)).Count > 0;
+        if (name == group)
+        {
+            // Deleting a former member's offset keeps the group, which may only be scaled to zero.
+            if (!isRunning) await flood.DiscardAsync(name, topic, message: null).ConfigureAwait(false);
+            return null;
+        }
+        if (isRunning) return false;
+        if (!await DeleteAsync().ConfigureAwait(false)) return null;
+        await flood.Invoke(node => node.State.Subscribers.Durable.Forget(name, topic)).ConfigureAwait(false);
+        return true;
+    }
+
+    /// <summary>Marks dead letters as finished on every node.</summary>
     public async Task DiscardAsync(IReadOnlyCollection<MessageId> ids)
     {
-        GroupRegistry.Find(flood, _id)?.Enter(member =>
+        flood.Services.Members.Find(_id)?.Enter(member =>
         {
             if (member is { HasJoined: true, IsStopped: false }) member.DiscardDeadLetters(ids);
         });
@@ -101,10 +123,15 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
             .ConfigureAwait(false);
     }
 
+    /// <summary>
+    /// Replicates the discards that were made in this node's store. Without a local member, also forwards the store's
+    /// retry requests, and removes its copies of finished dead letters.
+    /// </summary>
     public async Task SynchronizeStoreAsync()
     {
         await ReplicateDiscardsAsync().ConfigureAwait(false);
-        if (GroupRegistry.Find(flood, _id) is not null || !await flood.IsGroupAsync(group, topic).ConfigureAwait(false))
+        if (flood.Services.Members.Find(_id) is not null
+            || !await flood.Services.Retention.IsGroupAsync(group, topic).ConfigureAwait(false))
             return;
         var state = await LoadAsync().ConfigureAwait(false);
         var isRequested = await flood.DeadLetterPositionsAsync(group, topic).ConfigureAwait(false);
@@ -130,7 +157,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         if (rows.Count == 0) return;
         var ids = rows.Select(row => MessageId.Read(Convert.FromHexString(row.Key)));
         // The rows may be those of a durable subscription with the group's name. It must not make the group skip work.
-        if (!await flood.IsGroupAsync(group, topic).ConfigureAwait(false))
+        if (!await flood.Services.Retention.IsGroupAsync(group, topic).ConfigureAwait(false))
             ids = ids.Intersect((await LoadAsync().ConfigureAwait(false)).DeadLetterIds);
         await DiscardAsync([.. ids]).ConfigureAwait(false);
         await flood.Invoke(node =>

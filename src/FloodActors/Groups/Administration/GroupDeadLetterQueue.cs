@@ -48,7 +48,7 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
 
     protected override async Task ApplyAsync(IReadOnlySet<MessageId>? ids, DeadLetterCause change)
     {
-        if (change == DeadLetterCause.Asked) OutboxFences.Of(flood).ThrowIfStandby("A retry");
+        if (change == DeadLetterCause.Asked) flood.Services.Fences.ThrowIfStandby("A retry");
         var selected = ids?.ToList() ?? await IdsAsync(null).ConfigureAwait(false);
         if (change == DeadLetterCause.Asked && !TryEnterMember(member => member.RetryDeadLetters(selected)))
             await _administration.RetryAsync(selected).ConfigureAwait(false);
@@ -74,7 +74,7 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
     private bool TryEnterMember(Action<GroupMemberStateMachine> action)
     {
         var isRunning = false;
-        GroupRegistry.Find(flood, _id)?.Enter(member =>
+        flood.Services.Members.Find(_id)?.Enter(member =>
         {
             isRunning = member is { HasJoined: true, IsStopped: false };
             if (isRunning) action(member);

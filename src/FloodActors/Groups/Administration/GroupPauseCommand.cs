@@ -25,13 +25,13 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
 
     public async Task<GroupPauseResult> RunAsync()
     {
-        if (Pauses) OutboxFences.Of(flood).ThrowIfStandby("A pause");
+        if (Pauses) flood.Services.Fences.ThrowIfStandby("A pause");
         // A node that has just started knows no groups yet. Its peers may also have gone for good, so limit the wait.
         using (var timeout = new CancellationTokenSource(StepTimeout))
         {
             await flood.WaitForInitialSyncAsync("a group command", timeout.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await GroupRegistry.WhenCreatedAsync(flood).WaitAsync(timeout.Token)
+            await flood.Services.Members.WhenCreatedAsync().WaitAsync(timeout.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         var known = await flood.GetGroupsAsync().ConfigureAwait(false);
@@ -73,7 +73,7 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
         await WriteAsync(hash, new GroupValueDto(name) { Topic = group.Topic, Pause = pause }).ConfigureAwait(false);
         var (id, expected) = (GroupDefinition.IdOf(group.Topic, name), pause?.Since.ToUnixTimeMilliseconds() ?? 0);
         // A local member that is still joining has no advertisement, but its status must show the change.
-        GroupRegistry.Find(flood, id)?.PassValues();
+        flood.Services.Members.Find(id)?.PassValues();
         var members = await AwaitMembersAsync(id, IsBehind).ConfigureAwait(false);
         var unreachable = (await NonMemberGroupSnapshot.LoadAsync(flood, hash).ConfigureAwait(false))
             .SelectMany(state => state.Checkpoints).Where(one => one.State != (int)GroupState.Stopped)
@@ -95,7 +95,7 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
     private async Task<List<(string Node, GroupMembershipDto Member)>> AwaitMembersAsync(
         string groupId, Func<GroupMembershipDto, bool> isBehind)
     {
-        var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+        var presence = await flood.Services.PresenceAsync().ConfigureAwait(false);
         using var timeout = new CancellationTokenSource(Duration < StepTimeout ? Duration.Value : StepTimeout);
         while (true)
         {

@@ -25,8 +25,6 @@ internal sealed class OutboxFences
     /// </summary>
     public string StandbyHint => !IsEmpty && _all.All(fence => fence.IsStandby) ? $" {_all[0].Description}" : "";
 
-    public static OutboxFences Of(Flood flood) => flood.StateOf<OutboxFences>();
-
     public void Add(IOutboxFence fence) => ImmutableInterlocked.Update(ref _all, all => all.Add(fence));
 
     public IEnumerable<string> DescribeLeases() => _all.Select(fence => fence.Description);

@@ -13,19 +13,9 @@ namespace FloodActors.Groups.Ledger;
 /// For each group, this class reads the group's replicated checkpoints and keeps a durable offset at the oldest
 /// unfinished message. <c>flood.store.keep-unhandled</c> therefore applies even while the group has no members.
 /// </para>
-/// <para>
-/// The same timer removes the offsets of deleted groups, and has <see cref="IGroupAdministration"/> replicate the
-/// retries and discards that were requested in the store.
-/// </para>
 /// </summary>
 internal sealed class ConsumerGroupRetentionGuard
 {
-    /// <summary>
-    /// How often the offsets that protect consumer groups' unhandled messages are updated. The interval is much shorter
-    /// than the minimum retention (<c>flood.store.keep-for</c>), so no message expires between two updates.
-    /// </summary>
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
-
     private readonly Flood _flood;
     private readonly ConcurrentDictionary<(string Topic, string Group), LocalGroupMemberRegistration> _members = new();
     private readonly SemaphoreSlim _updating = new(1);
@@ -34,23 +24,57 @@ internal sealed class ConsumerGroupRetentionGuard
     private long _keyChanges = -1;
     private bool _hasWarned;
 
-    private ConsumerGroupRetentionGuard(Flood flood) => _flood = flood;
+    public ConsumerGroupRetentionGuard(Flood flood) => _flood = flood;
 
-    /// <summary>Starts tracking the progress of consumer groups, if the node has a store.</summary>
-    public static void Start(Flood flood)
-    {
-        if (flood.Settings.StorePath.Length > 0) Of(flood);
-    }
+    /// <summary>The groups that have a member on this node.</summary>
+    public IEnumerable<(string Topic, string Group)> LocalGroups => _members.Keys;
 
-    public static ConsumerGroupRetentionGuard Of(Flood flood) => flood.StateOf(static flood =>
+    /// <summary>
+    /// For each group that has postponed messages, with or without a member on this node, the Unix time in
+    /// milliseconds at which its first unfinished message is due.
+    /// </summary>
+    public IReadOnlyDictionary<(string? Topic, string Group), long>? DueTimes { get; private set; }
+
+    /// <summary>
+    /// Declares that a member of a group runs on this node, until the result is disposed. The member then protects the
+    /// group's messages itself, and <paramref name="lag"/> returns the group's lag.
+    /// </summary>
+    public IAsyncDisposable RegisterMember(string topic, string group, Func<long> lag) =>
+        _members[(topic, group)] = new LocalGroupMemberRegistration(this, (topic, group), lag);
+
+    /// <summary>
+    /// Gives an offset the exact lag, if it belongs to a group with a member on this node. The node's actor must not
+    /// call this method, because it takes the member's lock.
+    /// </summary>
+    public NamedSubscriber WithLag(NamedSubscriber offset) => ConsumerGroupOffsets.WithLag(
+        offset, key => key.Topic is null ? null : _members.GetValueOrDefault((key.Topic, key.Group))?.Lag);
+
+    /// <summary>Returns the entry of <see cref="DueTimes"/> for a group's offset, or null.</summary>
+    public DateTimeOffset? DueAt(NamedSubscriber offset) =>
+        DueTimes?.TryGetValue((offset.Topic, ConsumerGroupKeyFormat.GroupOfOffset(offset.Name)), out var unixMs) == true
+            ? DateTimeOffset.FromUnixTimeMilliseconds(
+                Math.Clamp(unixMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
+            : null;
+
+    /// <summary>
+    /// Returns true if a durable name on this node belongs to a consumer group. Earlier builds did not mark a group's
+    /// offset, so a checkpoint that this node has written counts too.
+    /// </summary>
+    public Task<bool> IsGroupAsync(string name, string? topic) => _flood.Invoke(node =>
     {
-        var guard = new ConsumerGroupRetentionGuard(flood);
-        ThreadPool.UnsafeQueueUserWorkItem(static started => _ = started.RunAsync(), guard, preferLocal: false);
-        return guard;
+        var (durable, hash) = (node.State.Subscribers.Durable, ConsumerGroupKeyFormat.Hash(topic, name));
+        return durable.IsGroup(name, topic) || (topic is not null && durable.Find(name, topic) is null
+            && node.State.Keys.Latest(ConsumerGroupKeyFormat.Topic).Any(value =>
+                value.IsOwn && ConsumerGroupKeyFormat.IsCheckpoint(value.Key!)
+                && ConsumerGroupKeyFormat.HashIn(value.Key!) == hash));
     });
 
-    public IAsyncDisposable RegisterMember(string topic, string group) =>
-        _members[(topic, group)] = new LocalGroupMemberRegistration(this, (topic, group));
+    /// <summary>Returns the groups whose dead letters in this node's store differ from the replicated ones.</summary>
+    public Task<List<(string Topic, string Group)>> FindUnsynchronizedAsync() => _flood.Invoke(node => (
+        from queue in node.State.Subscribers.Durable.DeadLetters.Names
+        let name = GroupToSynchronize(node.State.Subscribers.Durable, queue)
+        where name is not null
+        select (queue.Topic!, name)).Distinct().ToList());
 
     public bool HasMember(string topic, string group) => _members.ContainsKey((topic, group));
 
@@ -67,28 +91,6 @@ internal sealed class ConsumerGroupRetentionGuard
         finally
         {
             _updating.Release();
-        }
-    }
-
-    private async Task RunAsync()
-    {
-        using var timer = new PeriodicTimer(Interval);
-        _ = _flood.Completion.ContinueWith(_ => timer.Dispose(), TaskScheduler.Default);
-        while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
-        {
-            try
-            {
-                await UpdateOffsetsAsync().ConfigureAwait(false);
-                await SynchronizeDeadLettersAsync().ConfigureAwait(false);
-            }
-            catch (ObjectDisposedException)
-            {
-                return;
-            }
-            catch (Exception e) when (e is not OutOfMemoryException)
-            {
-                Warn(e.Message);
-            }
         }
     }
 
@@ -137,7 +139,7 @@ internal sealed class ConsumerGroupRetentionGuard
                 dueMs = Math.Min(dueMs, first.Received.ToUnixTimeMilliseconds());
             progress.Due = (checkpointedAt, dueTimes[key] = dueMs, logEnd);
         }
-        _flood.GroupLags.DueTimes = dueTimes;
+        DueTimes = dueTimes;
     }
 
     /// <summary>
@@ -175,16 +177,6 @@ internal sealed class ConsumerGroupRetentionGuard
         if (state.Subscribers.Positions.IsStarting || _groups.Keys.Except(protectedGroups).Any()) return false;
         state.StoredLog.OffsetsCoverEnd = Math.Max(state.StoredLog.OffsetsCoverEnd, syncedEnd);
         return true;
-    }
-
-    private async Task SynchronizeDeadLettersAsync()
-    {
-        var groups = await _flood.Invoke(node => node.State.Subscribers.Durable.DeadLetters.Names
-            .Select(queue => (queue.Topic, Group: GroupToSynchronize(node.State.Subscribers.Durable, queue)))
-            .Where(one => one.Group is not null).Distinct().ToList()).ConfigureAwait(false);
-        foreach (var (topic, group) in groups)
-            if (IGroupAdministration.Of(_flood, topic!, group!) is { } administration)
-                await administration.SynchronizeStoreAsync().ConfigureAwait(false);
     }
 
     /// <summary>
@@ -226,7 +218,7 @@ internal sealed class ConsumerGroupRetentionGuard
         return groups;
     }
 
-    private void Warn(string reason)
+    public void Warn(string reason)
     {
         if (_hasWarned) return;
         _hasWarned = true;
@@ -253,8 +245,10 @@ internal sealed class ConsumerGroupRetentionGuard
     }
 
     private sealed class LocalGroupMemberRegistration(
-        ConsumerGroupRetentionGuard retention, (string Topic, string Group) key) : IAsyncDisposable
+        ConsumerGroupRetentionGuard retention, (string Topic, string Group) key, Func<long> lag) : IAsyncDisposable
     {
+        public long Lag => lag();
+
         public ValueTask DisposeAsync()
         {
             retention._members.TryRemove(new(key, this));

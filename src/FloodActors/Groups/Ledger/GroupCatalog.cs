@@ -18,8 +18,6 @@ internal sealed class GroupCatalog(Flood flood)
     private readonly ConcurrentDictionary<(string? Topic, string Group), bool> _declared = new();
     private volatile Snapshot _latest = new([], KeyChanges: -1, ReadAt: long.MinValue / 2);
 
-    public static GroupCatalog Of(Flood flood) => flood.StateOf(static flood => new GroupCatalog(flood));
-
     /// <summary>
     /// Adds the consumer group of the job type that <c>AddFloodJob</c> registers under <paramref name="name"/>. The
     /// catalog then lists that group even if none of its members has ever started and written a checkpoint.
@@ -47,7 +45,7 @@ internal sealed class GroupCatalog(Flood flood)
 
     private IEnumerable<(string? Topic, string Group)> GroupsIn(Snapshot snapshot) => snapshot.Groups.Keys
         .Concat(_declared.Keys)
-        .Concat(GroupRegistry.Of(flood).Select(member => (member.Definition.Topic, member.Definition.Name)));
+        .Concat(flood.Services.Retention.LocalGroups.Select(key => ((string?)key.Topic, key.Group)));
 
     private async Task<Snapshot> ReadAsync(long maxAgeMs)
     {

@@ -158,8 +158,8 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
         // Mirrors are counted separately, because retention may have deleted their messages from the log.
         lag += _mirrors.Count(mirror => !IsDone(mirror.Key, mirror.Value));
         // A postponed message waits only from its due time.
-        if (lag > 0 && flood.GroupLags.DueTimes?.TryGetValue((topic, name), out var dueUnixMs) == true)
-            oldest = GroupStatusReporter.TimeIfPast(dueUnixMs, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        if (lag > 0 && flood.Services.Retention.DueTimes?.TryGetValue((topic, name), out var dueUnixMs) == true)
+            oldest = GroupProgress.TimeIfPast(dueUnixMs, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         return (lag, oldest);
 
         bool IsDoneOrReplicated(MessageId id, MessageId sequenceId) =>

@@ -1,5 +1,6 @@
 using System.Runtime.InteropServices;
 using System.Text;
+using FloodActors.Groups.Records;
 using FloodActors.Nodes;
 
 namespace FloodActors.Groups;

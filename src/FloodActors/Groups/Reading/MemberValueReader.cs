@@ -1,5 +1,4 @@
 using FloodActors.Groups.Records;
-using FloodActors.Jobs;
 using FloodActors.Presence;
 
 namespace FloodActors.Groups;
@@ -16,9 +15,8 @@ internal sealed class MemberValueReader(
     private volatile JobScheduleDto? _jobSchedule;
     private volatile JobRunDto? _jobRun;
 
-    /// <summary>The status of the group's recurring job, without a wait. Null for other groups.</summary>
-    public RecurringJobStatus? JobStatus => _jobSchedule is not { } schedule ? null
-        : new(gate.Status, schedule, _jobRun, flood.ScheduleTime) { Fence = OutboxFences.Of(flood).OfRecurringJobs };
+    /// <summary>The latest values of the group's recurring job. They are null for other groups.</summary>
+    public (JobScheduleDto? Schedule, JobRunDto? LastRun) RecurringJob => (_jobSchedule, _jobRun);
 
     public async Task SubscribeAsync()
     {

@@ -1,4 +1,5 @@
 using Akka.Event;
+using FloodActors.Groups.Records;
 using FloodActors.Storage;
 
 namespace FloodActors.Groups;
@@ -62,7 +63,7 @@ internal sealed class SharedLogReader(Flood flood)
     {
         var deadline = Environment.TickCount64 + Patience.TotalMilliseconds;
         do await Task.Delay(GatherIntervalMs).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        while (GroupRegistry.IsAnyStarting(flood) && Environment.TickCount64 < deadline);
+        while (flood.Services.Members.IsAnyStarting() && Environment.TickCount64 < deadline);
         lock (_gate) _gathering = null;
         await Task.WhenAll(SplitIntoPasses(requests).Select(RunAsync)).ConfigureAwait(false);
     }

@@ -30,7 +30,7 @@ internal readonly record struct ViewId(long Number, ulong Author) : IComparable<
 /// A record that members exchange through the log. The log is causally ordered, so a record follows everything that its
 /// author had read. The handover rule of <c>GroupCoordinator</c> depends on that.
 /// </summary>
-internal abstract record GroupMessage;
+internal closed record GroupMessage;
 
 /// <summary>
 /// Announces a member that will join when its node has caught up. The record is part of the initial sync, so members

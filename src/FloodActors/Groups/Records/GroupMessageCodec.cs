@@ -140,7 +140,7 @@ internal static class GroupMessageCodec
         AssignmentProbe probe => envelope with { Probe = probe.Nonce, AsksForLoad = probe.AsksForLoad ? true : null },
         AssignmentProbeReply reply => envelope with { ProbeReply = reply },
         OverdueMessagesQuery query => envelope with { Overdue = new OverdueQueryDto(query.Owner, Encode(query.Ids)) },
-        _ => envelope,
+        null => envelope,
     };
 
     /// <summary>

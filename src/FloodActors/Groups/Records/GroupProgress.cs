@@ -54,4 +54,7 @@ internal sealed class GroupProgress
         Checkpoints.Add(checkpoint);
         if (value.Received > Newest.Received) Newest = (value.Received, checkpoint.DueUnixMs);
     }
+
+    public static DateTimeOffset? TimeIfPast(long unixMs, long nowUnixMs) =>
+        unixMs <= nowUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, unixMs)) : null;
 }

@@ -189,7 +189,7 @@ internal sealed record CheckpointDto(
 /// <param name="Reason">Why the last attempt failed.</param>
 /// <param name="Attempts">The number of attempts.</param>
 /// <param name="Since">When the message was dead-lettered.</param>
-/// <param name="Message">The message, as <see cref="Flood.ExportMessage"/> writes it.</param>
+/// <param name="Message">The message, as <see cref="MessageCopyCodec.Encode"/> writes it.</param>
 internal sealed record DeadLetterDto(
     [property: JsonPropertyName("origin")] ulong Origin,
     [property: JsonPropertyName("number")] ulong Number,
@@ -229,7 +229,7 @@ internal sealed record PostponedDto(
     [property: JsonPropertyName("attempt")] AttemptRecord Attempt,
     [property: JsonPropertyName("sequence")] IReadOnlyList<ulong> Sequence)
 {
-    /// <summary>The message as <see cref="Flood.ExportMessage"/> writes it. Null in a local copy.</summary>
+    /// <summary>The message as <see cref="MessageCopyCodec.Encode"/> writes it. Null in a local copy.</summary>
     [JsonPropertyName("message")]
     public byte[]? Message { get; init; }
 

@@ -1,41 +1,36 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.Groups;
 
-/// <summary>The group members of this process. Each node has at most one member of each group.</summary>
-internal static class GroupRegistry
+/// <summary>The group members of one node, which has at most one member of each group.</summary>
+internal sealed class GroupRegistry
 {
     /// <summary>
-    /// The creation task of each node's member of each group. An entry reserves the group from the start of the
+    /// The creation task of each group's member. An entry reserves the group from the start of the
     /// creation. If the creation fails, its entry is removed first and its task is then cancelled.
     /// </summary>
-    private static readonly ConcurrentDictionary<(IActorRef Flood, string Group), Task<GroupRunner>> Running = new();
+    private readonly ConcurrentDictionary<string, Task<GroupRunner>> _running = new();
 
-    public static IEnumerable<GroupRunner> All => Running.Values.Select(IfCreated).OfType<GroupRunner>();
+    public IEnumerable<GroupRunner> All => _running.Values.Select(IfCreated).OfType<GroupRunner>();
 
-    public static IEnumerable<GroupRunner> Of(Flood flood) =>
-        All.Where(runner => runner.Flood.Actor.Equals(flood.Actor));
-
-    public static GroupRunner? Find(Flood flood, string groupId) =>
-        IfCreated(Running.GetValueOrDefault((flood.Actor, groupId)));
+    public GroupRunner? Find(string groupId) => IfCreated(_running.GetValueOrDefault(groupId));
 
     /// <summary>Whether a member of this node is being created, and will soon ask for the log.</summary>
-    public static bool IsAnyStarting(Flood flood) =>
-        Running.Any(entry => !entry.Value.IsCompleted && entry.Key.Flood.Equals(flood.Actor));
+    public bool IsAnyStarting() => _running.Values.Any(creation => !creation.IsCompleted);
 
     /// <summary>Completes when the members that this node is creating have been created or have failed.</summary>
-    public static Task WhenCreatedAsync(Flood flood) => Task.WhenAll(
-        Running.Where(entry => entry.Key.Flood.Equals(flood.Actor)).Select(entry => Task.WhenAny(entry.Value)));
+    public Task WhenCreatedAsync() => Task.WhenAll(_running.Values.Select(creation => Task.WhenAny(creation)));
 
     /// <summary>
     /// Describes a group whose member on this node is still starting, has not read the log up to
     /// <paramref name="end"/>, or has work that is due within <paramref name="horizon"/>. Returns null if there is
     /// no such group.
     /// </summary>
-    public static string? DescribeBusy(Flood flood, long end, TimeSpan horizon)
+    public string? DescribeBusy(long end, TimeSpan horizon)
     {
-        foreach (var ((_, group), creation) in Running.Where(entry => entry.Key.Flood.Equals(flood.Actor)))
+        foreach (var (group, creation) in _running)
         {
             if (IfCreated(creation) is not { } runner) return $"the group '{group}' is still starting";
             if (!runner.IsIdle(end, horizon)) return $"the group '{group}' has unfinished messages";
@@ -43,15 +38,17 @@ internal static class GroupRegistry
         return null;
     }
 
+    /// <inheritdoc cref="GroupRunner.StopAsync"/>
+    public Task StopAllAsync(CancellationToken deadline) => Task.WhenAll(All.Select(one => one.StopAsync(deadline)));
+
     /// <summary>Retries the failed messages of all groups at once.</summary>
-    public static void SkipBackoff(Flood flood)
+    public void SkipBackoff()
     {
-        foreach (var runner in Of(flood).Where(one => !one.Definition.IsSingleton))
+        foreach (var runner in All.Where(one => !one.Definition.IsSingleton))
             runner.Enter(member => member.SkipBackoff());
     }
 
     /// <summary>Creates and registers a node's only member of a group.</summary>
-    /// <param name="flood">The node.</param>
     /// <param name="groupId">The <see cref="GroupDefinition.Id"/>.</param>
     /// <param name="actor">
     /// The actor that handles the new member's messages; null if the handler is a function. If it is given, and the
@@ -66,17 +63,17 @@ internal static class GroupRegistry
     /// would otherwise start although the caller never receives it, and so could not stop it.
     /// </param>
     /// <exception cref="InvalidOperationException">The node already has a member of the group.</exception>
-    public static async Task<GroupRunner> AddAsync(
-        Flood flood, string groupId, IActorRef? actor, Func<Action, Task<GroupRunner>> create,
+    public async Task<GroupRunner> AddAsync(
+        string groupId, IActorRef? actor, Func<Action, Task<GroupRunner>> create,
         CancellationToken cancellation)
     {
-        var key = (flood.Actor, groupId);
         var creation = new TaskCompletionSource<GroupRunner>(TaskCreationOptions.RunContinuationsAsynchronously);
-        while (!Running.TryAdd(key, creation.Task))
+        while (!_running.TryAdd(groupId, creation.Task))
         {
-            if (actor is not null && await WaitForStoppingActorAsync(key, actor, cancellation).ConfigureAwait(false))
+            if (actor is not null
+                && await WaitForStoppingActorAsync(groupId, actor, cancellation).ConfigureAwait(false))
                 continue;
-            var holder = IfCreated(Running.GetValueOrDefault(key))?.Actor;
+            var holder = IfCreated(_running.GetValueOrDefault(groupId))?.Actor;
             throw new InvalidOperationException(
                 $"This node already has a member of '{groupId}'{(holder is null ? "" : $" ({holder.Path})")}: "
                 + $"dispose of it first, or use another name for {actor?.Path.ToString() ?? "this handler"}.");
@@ -94,17 +91,17 @@ internal static class GroupRegistry
             throw;
         }
 
-        void Remove() => Running.TryRemove(new(key, creation.Task));
+        void Remove() => _running.TryRemove(new(groupId, creation.Task));
     }
 
     /// <summary>
     /// If this node's member of a group belongs to an actor that is stopping, waits until that member has left. Returns
     /// false if the member stays.
     /// </summary>
-    private static async Task<bool> WaitForStoppingActorAsync(
-        (IActorRef Flood, string Group) key, IActorRef successor, CancellationToken cancellation)
+    private async Task<bool> WaitForStoppingActorAsync(
+        string groupId, IActorRef successor, CancellationToken cancellation)
     {
-        if (!Running.TryGetValue(key, out var creation)) return true;
+        if (!_running.TryGetValue(groupId, out var creation)) return true;
         // WhenAny does not throw if the other member's creation fails, which leaves the group free for this caller.
         await Task.WhenAny(creation).WaitAsync(cancellation).ConfigureAwait(false);
         if (IfCreated(creation) is not { } holder) return true;
@@ -112,7 +109,7 @@ internal static class GroupRegistry
             || !await ActorStopDetector.IsStoppingAsync(actor).WaitAsync(cancellation).ConfigureAwait(false))
             return false;
         await holder.Lifetime.WaitAsync(cancellation).ConfigureAwait(false);
-        Running.TryRemove(new(key, creation));
+        _running.TryRemove(new(groupId, creation));
         return true;
     }
 

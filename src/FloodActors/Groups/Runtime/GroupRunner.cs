@@ -1,6 +1,5 @@
 using Akka.Actor;
 using FloodActors.Groups.Records;
-using FloodActors.Jobs;
 using FloodActors.Presence;
 using FloodActors.Subscriptions;
 
@@ -73,8 +72,8 @@ internal sealed class GroupRunner
 
     public GroupStatus Status => _gate.Status;
 
-    /// <inheritdoc cref="MemberValueReader.JobStatus"/>
-    public RecurringJobStatus? JobStatus => _values.JobStatus;
+    /// <inheritdoc cref="MemberValueReader.RecurringJob"/>
+    public (JobScheduleDto? Schedule, JobRunDto? LastRun) RecurringJob => _values.RecurringJob;
 
     public SubscriberStatistics Statistics =>
         new(Definition.Name, "group", _gate.Member.Handled, _gate.Member.Failed, Status.Lag, _gate.Member.PassedOver);
@@ -94,9 +93,8 @@ internal sealed class GroupRunner
             ReadAheadBytes = Math.Min(
                 GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReadAheadHeapDivisor, GroupTimeouts.MaxReadAheadBytes),
         };
-        var runner = await GroupRegistry.AddAsync(flood, definition.Id, handler.Actor, Create, cancellation)
+        var runner = await flood.Services.Members.AddAsync(definition.Id, handler.Actor, Create, cancellation)
             .ConfigureAwait(false);
-        flood.LeaveGroups ??= LeaveGroupsOf(flood);
         try
         {
             var waiter = $"the member of '{definition.Id}'";
@@ -231,15 +229,11 @@ internal sealed class GroupRunner
             .AppendAsync(GroupMessageCodec.Encode(envelope, new TypesAnnounced(types)));
     }
 
-    private static Func<Task> LeaveGroupsOf(Flood flood) => () => Task.WhenAll(
-        GroupRegistry.All.Where(runner => runner.Flood == flood)
-            .Select(runner => runner.StopAsync(CancellationToken.None)));
-
     private static async Task<GroupRunner> CreateAsync(
         Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler,
         ulong memberId, Action unregister)
     {
-        var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+        var presence = await flood.Services.PresenceAsync().ConfigureAwait(false);
         var runner = new GroupRunner(flood, definition, policy, timeouts, handler, presence, memberId, unregister);
         try
         {
@@ -252,7 +246,7 @@ internal sealed class GroupRunner
             throw;
         }
         runner.Lifetime = runner.LiveAsync();
-        if (!definition.IsSingleton) JobResponders.Start(flood);
+        if (!definition.IsSingleton) flood.Services.OnConsumerStarted();
         return runner;
     }
 
@@ -264,7 +258,8 @@ internal sealed class GroupRunner
         await _reader.ResumeAsync().ConfigureAwait(false);
         if (Definition.Topic is { } topic)
         {
-            _topicRegistration = Flood.RegisterGroupMember(topic, Definition.Name, () => Status.Lag);
+            Flood.CheckTopicCase(topic);
+            _topicRegistration = Flood.Services.Retention.RegisterMember(topic, Definition.Name, () => Status.Lag);
             await _copies.RestorePostponedAsync(_gate.Member).ConfigureAwait(false);
             // This call fails if a durable subscription on this node has the group's name, because the two would share
             // one dead-letter table.

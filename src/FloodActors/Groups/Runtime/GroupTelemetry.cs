@@ -1,13 +1,13 @@
 using System.Diagnostics.Metrics;
 using FloodActors.Diagnostics;
-using FloodActors.Jobs;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.Groups;
 
 /// <summary>The metrics and spans of one member. They use the library's meter and activity source.</summary>
 internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
 {
-    private static readonly Meter Meter = new(FloodDiagnostics.MeterName);
+    public static readonly Meter Meter = new(FloodDiagnostics.MeterName);
 
     private static readonly string[] Outcomes = ["succeeded", "failed", "cancelled", "postponed"];
 
@@ -31,17 +31,9 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
     {
         Meter.CreateObservableCounter(
             "flood.group.calls",
-            () => GroupRegistry.All.SelectMany(runner => Outcomes.Select((outcome, i) => new Measurement<long>(
+            () => AllMembers.SelectMany(runner => Outcomes.Select((outcome, i) => new Measurement<long>(
                 runner.Telemetry._calls[i], [.. runner.Telemetry._tags, new("outcome", outcome)]))),
             "{call}", "Handler calls that have ended, by outcome.");
-        JobGauge(
-            "overdue", "s",
-            "The time since the first occurrence of a recurring job that no successful run has followed.",
-            job => (long)job.Overdue.TotalSeconds);
-        JobGauge(
-            "failing", "{job}",
-            "1 from a failed attempt of a recurring job until a run succeeds or is cancelled; otherwise 0.",
-            job => job.IsFailing ? 1 : 0);
         Counter("dead_lettered", "Messages that this member has dead-lettered.", member => member._deadLettered);
         Counter(
             "dead_letters_evicted", "Dead letters of a recurring job that this member has discarded for newer ones.",
@@ -69,6 +61,11 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
                 ? Math.Max(1, (long)(DateTimeOffset.UtcNow - pause.Since).TotalSeconds) : 0);
         Gauge("problems", "{problem}", "Reasons why this member is unhealthy.", status => status.Problems.Count);
     }
+
+    /// <summary>The members on all nodes of this process.</summary>
+    public static IEnumerable<GroupRunner> AllMembers => FloodDiagnostics.Services.SelectMany(node => node.Members.All);
+
+    public KeyValuePair<string, object?>[] Tags => _tags;
 
     /// <summary>The attributes that a member adds to the span of a handler call.</summary>
     public KeyValuePair<string, object?>[] SpanTags =>
@@ -99,21 +96,12 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
     private static void Counter(string name, string description, Func<GroupTelemetry, long> read) =>
         Meter.CreateObservableCounter(
             $"flood.group.{name}",
-            () => GroupRegistry.All.Select(one => new Measurement<long>(read(one.Telemetry), one.Telemetry._tags)),
+            () => AllMembers.Select(one => new Measurement<long>(read(one.Telemetry), one.Telemetry._tags)),
             "{message}", description);
 
     private static void Gauge(string name, string unit, string description, Func<GroupStatus, long> read) =>
         Meter.CreateObservableGauge(
             $"flood.group.{name}",
-            () => GroupRegistry.All.Select(one => new Measurement<long>(read(one.Status), one.Telemetry._tags)),
-            unit, description);
-
-    private static void JobGauge(string name, string unit, string description, Func<RecurringJobStatus, long> read) =>
-        Meter.CreateObservableGauge(
-            $"flood.recurring.{name}",
-            () => from runner in GroupRegistry.All
-                let job = runner.JobStatus
-                where job is not null
-                select new Measurement<long>(read(job), runner.Telemetry._tags),
+            () => AllMembers.Select(one => new Measurement<long>(read(one.Status), one.Telemetry._tags)),
             unit, description);
 }

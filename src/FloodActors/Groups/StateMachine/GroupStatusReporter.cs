@@ -1,5 +1,4 @@
 using FloodActors.Groups.Records;
-using FloodActors.Jobs;
 using FloodActors.Storage;
 
 namespace FloodActors.Groups;
@@ -68,9 +67,6 @@ internal sealed class GroupStatusReporter(
         : IsRebalancing ? GroupState.Rebalancing
         : failures.IsOpen ? GroupState.Paused
         : GroupState.Active;
-
-    public static DateTimeOffset? TimeIfPast(long unixMs, long nowUnixMs) =>
-        unixMs <= nowUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, unixMs)) : null;
 
     /// <summary>Returns the final status of a member that has been stopped by an internal error.</summary>
     public static GroupStatus AfterInternalError(GroupDefinition definition, Exception error)
@@ -156,7 +152,7 @@ internal sealed class GroupStatusReporter(
             var dueTimes = context.Queues.Items.Select(item => item.DueUnixMs).Append(intake.PendingSinceUnixMs);
             _oldestDue = (dueTimes.Min(), context.Now + CheckIntervalMs);
         }
-        return TimeIfPast(_oldestDue.UnixMs, context.Driver.UnixTimeMs);
+        return GroupProgress.TimeIfPast(_oldestDue.UnixMs, context.Driver.UnixTimeMs);
     }
 
     private void RunChecks()

@@ -84,7 +84,7 @@ internal sealed record RecurringJobStatus(
         (await ListAsync(flood, cancellation, name).ConfigureAwait(false)).FirstOrDefault()
             ?? throw new KeyNotFoundException(UntrustedTextSanitizer.EscapeMessage(
                 $"This node knows no recurring job '{name}'. 'flood recurring' lists the jobs."
-                + OutboxFences.Of(flood).StandbyHint));
+                + flood.Services.Fences.StandbyHint));
 
     /// <summary>Returns the flood's recurring jobs, or only the one with the given name.</summary>
     public static async Task<List<RecurringJobStatus>> ListAsync(
@@ -104,7 +104,7 @@ internal sealed record RecurringJobStatus(
             if (values is ({ } schedule, var run, var change))
                 jobs.Add(new(group, schedule, run, flood.ScheduleTime)
                 {
-                    Override = change, Fence = OutboxFences.Of(flood).OfRecurringJobs,
+                    Override = change, Fence = flood.Services.Fences.OfRecurringJobs,
                 });
         }
         return jobs;

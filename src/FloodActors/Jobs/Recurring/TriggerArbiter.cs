@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using FloodActors.Groups;
 using FloodActors.Groups.Records;
-using FloodActors.Presence;
 
 namespace FloodActors.Jobs;
 
@@ -43,7 +42,7 @@ internal sealed class TriggerArbiter
     public static async Task<bool> TryReserveAsync(
         Flood flood, RecurringJobStatus job, CancellationToken cancellation)
     {
-        var presence = await PresenceService.OfAsync(flood).WaitAsync(cancellation).ConfigureAwait(false);
+        var presence = await flood.Services.PresenceAsync().WaitAsync(cancellation).ConfigureAwait(false);
         var id = GroupDefinition.IdOf(job.Group.Topic, job.Group.Name);
         var arbiter = presence.Present
             .Where(node => node.Shares.Any(member => member.Name == id && member.JobSchedule is not null))
@@ -65,7 +64,7 @@ internal sealed class TriggerArbiter
         Flood flood, TriggerQuestion question, CancellationToken cancellation = default)
     {
         var id = GroupDefinition.IdOf(RecurringJobStore.TopicOf(question.Job), question.Job);
-        if (GroupRegistry.Find(flood, id) is not { Status.State: not GroupState.Stopped } member) return new();
+        if (flood.Services.Members.Find(id) is not { Status.State: not GroupState.Stopped } member) return new();
         var arbiter = flood.StateOf<TriggerArbiter>();
         // Read the reservation first. If another request replaces it meanwhile, the values below are out of date, and
         // TryReserve refuses this request.

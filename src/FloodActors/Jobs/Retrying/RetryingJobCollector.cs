@@ -1,4 +1,3 @@
-using FloodActors.Groups;
 using FloodActors.Groups.Records;
 using FloodActors.Presence;
 
@@ -28,7 +27,7 @@ internal static class RetryingJobCollector
             .Where(group => question.Selects(group.Topic, group.Name))
             .ToDictionary(group => GroupDefinition.IdOf(group.Topic, group.Name));
         if (groups.Count == 0) return new([], 0, null, []);
-        var presence = await PresenceService.OfAsync(flood).WaitAsync(cancellation).ConfigureAwait(false);
+        var presence = await flood.Services.PresenceAsync().WaitAsync(cancellation).ConfigureAwait(false);
         var replies = await Task.WhenAll(presence.Present
             .Where(node => node.Shares.Any(member => groups.ContainsKey(member.Name)))
             .Select(node => AskAsync(flood, presence, node, question, cancellation))).ConfigureAwait(false);

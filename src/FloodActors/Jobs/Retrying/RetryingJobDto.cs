@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text.Json.Serialization;
 using FloodActors.Groups;
+using FloodActors.Groups.Records;
 
 namespace FloodActors.Jobs;
 

@@ -20,7 +20,7 @@ internal static class RetryingJobResponder
 
     public static async Task<RetryingAnswer> AnswerAsync(Flood flood, RetryingQuestion question)
     {
-        var members = GroupRegistry.Of(flood)
+        var members = flood.Services.Members.All
             .Where(one => question.Selects(one.Definition.Topic, one.Definition.Name))
             .Select(one => (Runner: one, Found: one.FindRetrying(question.IncludesRunning))).ToList();
         var all = members.SelectMany(member => member.Found.Items, (member, job) => (member.Runner, Job: job))

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
-using FloodActors.Groups.Ledger;
 using FloodActors.Storage;
 
 namespace FloodActors.Groups.Tests;
@@ -61,7 +60,7 @@ internal sealed class GroupCostProgram(string folder)
             await MeasureAsync($"guard {count}x", async () =>
             {
                 await Task.WhenAll(members.Select(member => member.StopAsync(CancellationToken.None)));
-                await ConsumerGroupRetentionGuard.Of(flood).UpdateOffsetsAsync();
+                await flood.Services.Retention.UpdateOffsetsAsync();
             });
         }
 

@@ -1,3 +1,5 @@
+using FloodActors.Groups.Records;
+
 namespace FloodActors.Groups.Tests;
 
 /// <summary>Tests a group that starts on a node whose store already has a long history.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using FloodActors.Groups.Records;
-using FloodActors.Presence;
 
 namespace FloodActors.Groups.Tests;
 
@@ -120,7 +119,7 @@ public sealed class GroupPauseTests : InFolder, IAsyncLifetime
             runner.Enter(member => member.OnPause(null));
         }
 
-        GroupRunner FindRunner() => GroupRegistry.Find(_worker.Flood, GroupDefinition.IdOf(null, "report"))!;
+        GroupRunner FindRunner() => _worker.Flood.Services.Members.Find(GroupDefinition.IdOf(null, "report"))!;
     }
 
     [Fact]

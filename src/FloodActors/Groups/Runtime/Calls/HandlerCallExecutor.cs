@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using Akka.Event;
 using FloodActors.Groups.Records;
-using FloodActors.Jobs;
 using FloodActors.Storage;
 
 namespace FloodActors.Groups;
@@ -32,8 +31,8 @@ internal sealed class HandlerCallExecutor(
     // An actor's calls start one at a time, so that they reach its mailbox in order. Null for other handlers.
     private readonly Queue<Action>? _orderedStarts = policy.CallsQueueInMailbox ? new() : null;
     private readonly HashSet<MessageHandlerInvocation> _running = []; // guarded by the member's lock
-    private readonly OutboxFences _fences = OutboxFences.Of(flood);
-    private readonly bool _isRecurringJob = definition.Topic == RecurringJobStore.TopicOf(definition.Name);
+    private readonly OutboxFences _fences = flood.Services.Fences;
+    private readonly bool _isRecurringJob = handler.JobSchedule is not null;
     private readonly GroupNameDto _group = new(definition.Name, definition.Topic);
     private CallSupervisor? _supervisor;
 

@@ -49,7 +49,7 @@ internal sealed partial class MessageCopyStore : IPostponedMessageStore
 
     public async Task RestorePostponedAsync(GroupMemberStateMachine member)
     {
-        await foreach (var copy in flood.ReadPostponedAsync(definition.Name, definition.Topic).ConfigureAwait(false))
+        await foreach (var copy in ReadPostponedAsync().ConfigureAwait(false))
         {
             // Skip a copy without a state, which a durable subscription with the group's name has left.
             if (copy.Reason.Length == 0) continue;
@@ -172,7 +172,7 @@ internal sealed partial class MessageCopyStore : IPostponedMessageStore
 
     private GroupValueDto ValueOf(WorkItem item, AttemptRecord attempt, FloodMessage message) => new(definition.Name)
     {
-        Topic = definition.Topic, Postponed = StateOf(item, attempt).WithMessage(Flood.ExportMessage(message)),
+        Topic = definition.Topic, Postponed = StateOf(item, attempt).WithMessage(MessageCopyCodec.Encode(message)),
     };
 
     /// <summary>Reads a copy's state. If that is damaged, the message is due now, so that it is not lost.</summary>
@@ -202,4 +202,20 @@ internal sealed partial class MessageCopyStore : IPostponedMessageStore
         ? (await flood.FindDeadLetterAsync(PostponedName, copy.Position, definition.Topic).ConfigureAwait(false))
             ?.Message
         : null;
+
+    /// <summary>Enumerates the stored copies in log order, holding one page in memory at a time.</summary>
+    private async IAsyncEnumerable<DeadLetterEntry> ReadPostponedAsync()
+    {
+        var query = new LogRangeQuery(0, long.MaxValue)
+        {
+            DeadLetters = new(PostponedCopies.Prefix + definition.Name, definition.Topic),
+        };
+        while (await StoreCallRunner.ReadAsync(flood.RequiredStore, query).ConfigureAwait(false) is var page
+            && page.Next > query.From)
+        {
+            foreach (var defect in page.DeadLetters!.Defects) flood.LogDamagedDeadLetter(defect);
+            foreach (var copy in page.DeadLetters.Messages) yield return copy;
+            query = query with { From = page.Next };
+        }
+    }
 }

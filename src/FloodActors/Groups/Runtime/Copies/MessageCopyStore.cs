@@ -61,8 +61,8 @@ internal sealed partial class MessageCopyStore(
     public static FloodMessage Import(
         Flood flood, MessageId id, byte[] exported, byte[]? headerExtension = null, long? position = null)
     {
-        var message = flood.ImportMessage(
-            exported, position ?? (SyntheticPositions | (long)(PartitionSet.KeyHashOf(id) >> 3)));
+        var message = MessageCopyCodec.Decode(
+            flood, exported, position ?? (SyntheticPositions | (long)(PartitionSet.KeyHashOf(id) >> 3)));
         if (headerExtension is { } end) message = message.WithHeader([.. message.Header ?? [], .. end]);
         GroupMessageCodec.Require(MessageHeader.Validate(message.Header) is null, "the header is malformed");
         GroupMessageCodec.Require(
@@ -225,7 +225,7 @@ internal sealed partial class MessageCopyStore(
             ? copy.StoredReason : DeadLetterReason.WithoutException(copy.StoredReason);
         var header = copy.Message.Header;
         var baggage = MessageHeader.HasLargeHeaders(header) ? default : MessageHeader.OverflowOf(header);
-        var exported = Flood.ExportMessage(copy.Message.WithHeader(header?[..^baggage.Length]));
+        var exported = MessageCopyCodec.Encode(copy.Message.WithHeader(header?[..^baggage.Length]));
         var value = new DeadLetterDto(id.High, id.Low, reason, copy.Attempts, since, exported)
         {
             LastFailure = lastFailure == since ? null : lastFailure,

@@ -4,8 +4,8 @@ using FloodActors.Queries;
 
 namespace FloodActors;
 
-/// <content>Scatter-gather queries.</content>
-public static partial class FloodTogether
+/// <summary>Scatter-gather queries.</summary>
+public static class FloodQueryExtensions
 {
     /// <summary>Registers this node's responder for a scatter-gather query; see <c>AskAllAsync</c>.</summary>
     /// <param name="flood">The flood.</param>
@@ -100,8 +100,8 @@ public static partial class FloodTogether
 
     /// <inheritdoc cref="AskAsync{TQuestion, TAnswer}(Flood, FloodNode, string, TQuestion, TimeSpan,
     /// JsonTypeInfo{TQuestion}, JsonTypeInfo{TAnswer}, CancellationToken)"/>
-    [RequiresUnreferencedCode(DefaultJsonReflects)]
-    [RequiresDynamicCode(DefaultJsonReflects)]
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
     public static Task<TAnswer> AskAsync<TQuestion, TAnswer>(
         this Flood flood, FloodNode node, string name, TQuestion question, TimeSpan timeout,
         CancellationToken cancellation = default) =>
@@ -119,7 +119,7 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(flood);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         var body = questions.Encode(question, flood);
-        var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
+        var service = await flood.Services.QueriesAsync().ConfigureAwait(false);
         var (_, responses) =
             await service.QueryAsync(name, node.Address, body, timeout, cancellation).ConfigureAwait(false);
         string? failure = null;
@@ -139,7 +139,7 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(flood);
         ArgumentNullException.ThrowIfNull(answer);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
-        var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
+        var service = await flood.Services.QueriesAsync().ConfigureAwait(false);
         return await service.Responders.RegisterAsync(
             name, async request => answers.Encode(
                 await answer(questions.Decode(request.Body, request.Type, isQuestion: true)).ConfigureAwait(false),
@@ -156,7 +156,7 @@ public static partial class FloodTogether
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(within, TimeSpan.Zero);
         var body = questions.Encode(question, flood);
-        var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
+        var service = await flood.Services.QueriesAsync().ConfigureAwait(false);
         var (nodes, responses) = await service.QueryAsync(name, null, body, within, cancellation).ConfigureAwait(false);
         var answered = new Dictionary<FloodNode, TAnswer>();
         var failed = new Dictionary<FloodNode, string>();
@@ -185,5 +185,32 @@ public static partial class FloodTogether
             failure = $"The answer cannot be read as {typeof(TAnswer).Name}: {e.Message}";
         }
         return failure is null;
+    }
+
+    /// <summary>
+    /// Registers a responder for <c>AskAllAsync</c>. If the call is cancelled, no responder stays registered.
+    /// </summary>
+    public static Task<IAsyncDisposable> AnswerAsync<TQuestion, TAnswer>(
+        this Flood flood, string name, Func<TQuestion, Task<TAnswer>> answer, JsonTypeInfo<TQuestion> question,
+        JsonTypeInfo<TAnswer> reply, CancellationToken cancellation) =>
+        RegisterAsync(() => flood.AnswerAsync(name, answer, question, reply), cancellation);
+
+    /// <summary>
+    /// Registers a responder for <c>AskAllAsync</c>. If the call is cancelled, no responder stays registered.
+    /// </summary>
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    public static Task<IAsyncDisposable> AnswerAsync<TQuestion, TAnswer>(
+        this Flood flood, string name, Func<TQuestion, Task<TAnswer>> answer, CancellationToken cancellation) =>
+        RegisterAsync(() => flood.AnswerAsync(name, answer), cancellation);
+
+    private static async Task<IAsyncDisposable> RegisterAsync(
+        Func<Task<IAsyncDisposable>> register, CancellationToken cancellation)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        var registration = await register().ConfigureAwait(false);
+        if (!cancellation.IsCancellationRequested) return registration;
+        await registration.DisposeAsync().ConfigureAwait(false);
+        throw new OperationCanceledException(cancellation);
     }
 }

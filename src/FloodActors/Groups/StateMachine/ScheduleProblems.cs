@@ -1,7 +1,6 @@
 using FloodActors.Groups.Records;
 
-
-namespace FloodActors.Jobs;
+namespace FloodActors.Groups;
 
 /// <summary>
 /// Detects two reasons why a recurring job may not run as scheduled although no run has failed: a wrong clock, and

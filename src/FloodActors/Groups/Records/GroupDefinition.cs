@@ -1,4 +1,4 @@
-namespace FloodActors.Groups;
+namespace FloodActors.Groups.Records;
 
 /// <summary>Identifies a consumer group or singleton task, and holds what all its members must agree on.</summary>
 internal sealed class GroupDefinition
@@ -40,7 +40,7 @@ internal sealed class GroupDefinition
 
     /// <summary>
     /// A variant of <see cref="Rule"/> that a member advertises in order to give up its partitions (standby).
-    /// Every release assigns no partitions to a member that advertises a different string from the others. The member
+    /// The others assign no partitions to a member that advertises a different string. The member
     /// stays reachable and keeps its vote in the quorum.
     /// </summary>
     public string StandbyRule => Rule + StandbySuffix;

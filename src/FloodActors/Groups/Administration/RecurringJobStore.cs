@@ -1,7 +1,6 @@
-using FloodActors.Groups;
 using FloodActors.Groups.Records;
 
-namespace FloodActors.Jobs;
+namespace FloodActors.Groups;
 
 /// <summary>
 /// Reads and writes the replicated key-value entries of a recurring job: its schedule, its latest run, and the schedule

@@ -2,8 +2,8 @@ using FloodActors.Keys;
 
 namespace FloodActors;
 
-/// <content>Scheduled messages.</content>
-public static partial class FloodTogether
+/// <summary>Scheduled messages.</summary>
+public static class FloodScheduleExtensions
 {
     /// <summary>
     /// Stores a message, which one node publishes at its due time. Until then, no subscriber sees it. Calls with the
@@ -26,9 +26,9 @@ public static partial class FloodTogether
     {
         ArgumentNullException.ThrowIfNull(topic);
         var append = topic.PreparePublish(value, new PublishOptions { Headers = options?.Headers }, cancellation);
-        var (id, change) = await topic.Flood.IssueScheduleAsync(topic.Name, append, dueAt, options?.Id)
+        var (id, change) = await topic.Flood.Services.Schedule.IssueAsync(topic.Name, append, dueAt, options?.Id)
             .WaitAsync(cancellation).ConfigureAwait(false);
-        await ApplyScheduleChangeAsync(topic.Flood, topic.Name, change, options?.Durability, cancellation)
+        await topic.Flood.Services.Schedule.ApplyAsync(topic.Name, change, options?.Durability, cancellation)
             .ConfigureAwait(false);
         return id;
     }
@@ -49,39 +49,9 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(flood);
         cancellation.ThrowIfCancellationRequested();
         var (change, wasWaiting) =
-            await flood.IssueCancellationAsync(topic, id).WaitAsync(cancellation).ConfigureAwait(false);
-        await ApplyScheduleChangeAsync(flood, topic, change, null, cancellation).ConfigureAwait(false);
+            await flood.Services.Schedule.IssueCancellationAsync(topic, id)
+                .WaitAsync(cancellation).ConfigureAwait(false);
+        await flood.Services.Schedule.ApplyAsync(topic, change, null, cancellation).ConfigureAwait(false);
         return wasWaiting;
-    }
-
-    /// <summary>Returns the waiting messages, ordered by due time, topic and id. Null matches any name.</summary>
-    internal static async Task<IReadOnlyList<ScheduledMessage>> GetScheduledAsync(
-        this Flood flood, string? topic = null, string? id = null, CancellationToken cancellation = default)
-    {
-        var messages = await flood.Invoke(node => node.State.Keys.Schedule.Messages.ToArray())
-            .WaitAsync(cancellation).ConfigureAwait(false);
-        return [.. messages.Where(one => (id is null || one.Id == id) && (topic is null || one.Topic == topic))
-            .OrderBy(message => message.DueTicks)
-            .ThenBy(message => message.Topic, StringComparer.Ordinal)
-            .ThenBy(message => message.Id, StringComparer.Ordinal)];
-    }
-
-    /// <summary>
-    /// Adds, replaces or cancels a scheduled message, and throws unless that change reaches the
-    /// <paramref name="required"/> durability. If that argument is null, the method also waits briefly for a peer's
-    /// store, but throws only if this node's disk lacks the change. A node without a store skips the durability check.
-    /// </summary>
-    internal static async Task ApplyScheduleChangeAsync(
-        Flood flood, string topic, ScheduleChange change, DurabilityLevel? required, CancellationToken cancellation)
-    {
-        var result = await AttemptAsync(required).ConfigureAwait(false);
-        if (flood.Settings.StorePath.Length == 0) return;
-        // The short default wait is meant for a peer. A slow local disk gets the usual timeout.
-        if (required is null && !result.IsOnDisk)
-            result = await AttemptAsync(DurabilityLevel.OnDisk).ConfigureAwait(false);
-        FloodDurabilityException.ThrowIfNotReached(result, required ?? DurabilityLevel.OnDisk, topic);
-
-        Task<Appended> AttemptAsync(DurabilityLevel? until) =>
-            flood.ChangeScheduleAsync(change, until).WaitAsync(cancellation).OrThrow();
     }
 }

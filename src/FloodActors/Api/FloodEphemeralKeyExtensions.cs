@@ -1,9 +1,7 @@
-using FloodActors.Presence;
-
 namespace FloodActors;
 
-/// <content>Ephemeral keys.</content>
-public static partial class FloodTogether
+/// <summary>Ephemeral keys.</summary>
+public static class FloodEphemeralKeyExtensions
 {
     /// <summary>
     /// Writes an ephemeral key: a value that exists only while this node is reachable. When the node leaves, dies or is
@@ -11,8 +9,9 @@ public static partial class FloodTogether
     /// restored when the node is reachable again, unless the key has been removed or overwritten.
     /// </summary>
     /// <remarks>
-    /// <para>Only nodes whose applications use this package remove ephemeral keys; see
-    /// <see cref="EnablePresenceAsync"/>. While there is no such node, the value remains.</para>
+    /// <para>Only nodes with presence remove ephemeral keys; see
+    /// <see cref="FloodPresenceExtensions.EnablePresenceAsync"/>. While there is no such node, the value
+    /// remains.</para>
     /// <para>When a minority of the nodes becomes unreachable, this node writes its ephemeral values again, so that the
     /// minority's removals have no effect when it reconnects. Subscribers then receive the same value again.</para>
     /// </remarks>
@@ -33,7 +32,7 @@ public static partial class FloodTogether
     {
         ArgumentNullException.ThrowIfNull(topic);
         ArgumentNullException.ThrowIfNull(key);
-        var presence = await PresenceService.OfAsync(topic.Flood).ConfigureAwait(false);
+        var presence = await topic.Flood.Services.PresenceAsync().ConfigureAwait(false);
         return await presence.EphemeralKeys.AppendAsync(topic, value, key).ConfigureAwait(false);
     }
 }

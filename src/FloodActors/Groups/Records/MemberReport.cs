@@ -1,6 +1,4 @@
-using FloodActors.Groups.Records;
-
-namespace FloodActors.Groups;
+namespace FloodActors.Groups.Records;
 
 /// <summary>What another member says about itself in its checkpoint.</summary>
 /// <param name="InFlight">The member's running handler calls.</param>

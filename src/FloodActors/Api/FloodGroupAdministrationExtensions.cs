@@ -2,8 +2,8 @@ using FloodActors.Groups;
 
 namespace FloodActors;
 
-/// <content>The administration of consumer groups.</content>
-public static partial class FloodTogether
+/// <summary>The administration of consumer groups.</summary>
+public static class FloodGroupAdministrationExtensions
 {
     private const int MaxPauseDays = 365;
 

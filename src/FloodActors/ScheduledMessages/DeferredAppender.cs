@@ -2,23 +2,23 @@ using FloodActors.Ingest;
 using FloodActors.Keys;
 using FloodActors.Payloads;
 
-namespace FloodActors;
+namespace FloodActors.ScheduledMessages;
 
-/// <content>
+/// <summary>
 /// Splits a publish into two steps, between which an outbox or the schedule keeps the encoded message. The first step
 /// fixes the nonce and thus the content id, so any node can repeat the second step without creating another message.
-/// </content>
-public sealed partial class Flood
+/// </summary>
+internal sealed class DeferredAppender(Flood flood)
 {
     /// <summary>Records the publish span now, and returns the encoded message without appending it.</summary>
     /// <exception cref="FloodRejectedException">The message cannot be encoded, or its topic is not stored.</exception>
-    internal AppendRequest Defer(string topic, in PreparedAppend append)
+    public AppendRequest Defer(string topic, in PreparedAppend append)
     {
         var rejection = append.Rejection
-            ?? (Settings.WhyNotStored(topic) is { } why ? Reject(ValidationFilter.NotStored(why)) : null);
-        var span = StartAppendSpan(append.Subject);
-        var request = Traced(append).Request;
-        EndSpan(span, rejection is null ? new Appended(request.ContentId, true) : new Rejected(rejection));
+            ?? (flood.Settings.WhyNotStored(topic) is { } why ? flood.Reject(ValidationFilter.NotStored(why)) : null);
+        var span = flood.StartAppendSpan(append.Subject);
+        var request = flood.Traced(append).Request;
+        flood.EndSpan(span, rejection is null ? new Appended(request.ContentId, true) : new Rejected(rejection));
         return rejection is null ? request : throw new FloodRejectedException(rejection);
     }
 
@@ -27,7 +27,7 @@ public sealed partial class Flood
     /// the first message that a full append queue or a rate limit has rejected; the caller retries from there.
     /// </summary>
     /// <exception cref="FloodRejectedException">The node is leaving, or the node or its store has failed.</exception>
-    internal async Task<AppendResult[]> AppendDeferredAsync(
+    public async Task<AppendResult[]> AppendAsync(
         IEnumerable<(PayloadKind Kind, byte[] Header, byte[] Body)> messages, DurabilityLevel until)
     {
         var appends = new List<Task<AppendResult>>();
@@ -35,7 +35,7 @@ public sealed partial class Flood
         foreach (var (kind, header, body) in messages)
         {
             var append = ScheduleChange.TryDecode(header, body) is { } change
-                ? ChangeScheduleAsync(change) : AppendDeferredAsync(kind, header, body, until);
+                ? flood.Services.Schedule.ChangeAsync(change) : AppendAsync(kind, header, body, until);
             appends.Add(append);
             // Stop if the append queue is full, because a later message might find room and overtake this one.
             if (append.IsCompleted && IsThrottled(await append.ConfigureAwait(false))) break;
@@ -51,8 +51,8 @@ public sealed partial class Flood
     /// Returns the id that a message encoded by <see cref="Defer"/> gets when it is appended. The id is a hash of the
     /// encoded message, so it is the same whichever node appends the message.
     /// </summary>
-    internal MessageId IdOfDeferred(PayloadKind kind, byte[] header, byte[] body) =>
-        _shared.Codec.ContentId(kind, body, header);
+    public MessageId IdOf(PayloadKind kind, byte[] header, byte[] body) =>
+        flood.PayloadCodec.ContentId(kind, body, header);
 
     private static bool IsThrottled(AppendResult result) => result is Rejected { Rejection: var (reason, message) }
         && (reason == RejectReason.Busy || message.EndsWith(FloodLimits.TooMany, StringComparison.Ordinal));
@@ -61,22 +61,22 @@ public sealed partial class Flood
     /// Appends one message, and paces the caller. The message is checked again, because a node with other settings may
     /// have encoded it. If the append queue rejects the message, the task is already complete.
     /// </summary>
-    private async Task<AppendResult> AppendDeferredAsync(
+    private async Task<AppendResult> AppendAsync(
         PayloadKind kind, byte[] header, byte[] body, DurabilityLevel until)
     {
-        if (body.Length > Settings.MaxMessageSize)
-            return new Rejected(Reject(PayloadCodec.TooLarge(body.Length, Settings.MaxMessageSize)));
+        if (body.Length > flood.Settings.MaxMessageSize)
+            return new Rejected(flood.Reject(PayloadCodec.TooLarge(body.Length, flood.Settings.MaxMessageSize)));
         if (!Enum.IsDefined(kind) || MessageHeader.Validate(header) is not null || MessageHeader.TopicOf(header).IsEmpty
             || MessageHeader.AppendedAt(header) is null || NonceEnvelope.NonceOf(header, kind, body) is null)
-            return new Rejected(Reject(new FloodRejection(
+            return new Rejected(flood.Reject(new FloodRejection(
                 RejectReason.NotSerializable, "The encoded message is damaged. Delete it, and publish it again.")));
-        var request = new AppendRequest(kind, body, IdOfDeferred(kind, header, body), null)
+        var request = new AppendRequest(kind, body, IdOf(kind, header, body), null)
         {
             Header = header, Until = until with { EndsWhenRefused = true },
         };
-        var result = await EnqueueAsync(new PreparedAppend(null, request)).ConfigureAwait(false);
-        if (!Throttle.IsOpen && result is Appended { IsNew: true })
-            await Throttle.WaitAsync(request, CancellationToken.None).ConfigureAwait(false);
+        var result = await flood.EnqueueAsync(new PreparedAppend(null, request)).ConfigureAwait(false);
+        if (!flood.Throttle.IsOpen && result is Appended { IsNew: true })
+            await flood.Throttle.WaitAsync(request, CancellationToken.None).ConfigureAwait(false);
         return result;
     }
 }

@@ -1,15 +1,14 @@
-using System.ComponentModel;
 using Akka.Actor;
 using FloodActors.Groups;
 using FloodActors.Groups.Ledger;
-using FloodActors.Presence;
+using FloodActors.Groups.Records;
 using FloodActors.Subscriptions;
 using FloodActors.Topics;
 
 namespace FloodActors;
 
-/// <content>Consumer groups and singleton tasks.</content>
-public static partial class FloodTogether
+/// <summary>Consumer groups and singleton tasks.</summary>
+public static class FloodGroupExtensions
 {
     private const int MaxGroupNameLength = 100;
 
@@ -135,7 +134,7 @@ public static partial class FloodTogether
             .ConfigureAwait(false))
         {
             if (local.Contains(state.Id)) continue;
-            var presence = await PresenceService.OfAsync(flood).WaitAsync(cancellation).ConfigureAwait(false);
+            var presence = await flood.Services.PresenceAsync().WaitAsync(cancellation).ConfigureAwait(false);
             groups.Add(await state.ToStatusAsync(flood, presence.Present, cancellation).ConfigureAwait(false));
         }
         return [.. groups.OrderBy(group => group.Topic, StringComparer.Ordinal)
@@ -144,18 +143,13 @@ public static partial class FloodTogether
 
     /// <summary>Returns the status of the members on this node without waiting. Health checks use it.</summary>
     /// <param name="flood">The flood.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public static IReadOnlyList<GroupStatus> GetLocalGroups(this Flood flood)
-    {
-        ArgumentNullException.ThrowIfNull(flood);
-        return [.. GroupRegistry.Of(flood).Select(runner => runner.Status)];
-    }
+    internal static IReadOnlyList<GroupStatus> GetLocalGroups(this Flood flood) =>
+        [.. flood.Services.Members.All.Select(runner => runner.Status)];
 
     /// <summary>Returns the dead-letter queue of a consumer group. This node need not have a member.</summary>
     /// <param name="flood">The flood.</param>
     /// <param name="topic">The topic that the group consumes.</param>
     /// <param name="group">The name of the group.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static IDeadLetterQueue GroupDeadLetters(this Flood flood, string topic, string group)
     {
         ArgumentNullException.ThrowIfNull(flood);

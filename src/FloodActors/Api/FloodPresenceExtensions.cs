@@ -12,7 +12,7 @@ namespace FloodActors;
 /// Coordination between the nodes of a flood: presence, ephemeral keys, scatter-gather queries, consumer groups and
 /// singleton tasks.
 /// </summary>
-public static partial class FloodTogether
+public static class FloodPresenceExtensions
 {
     /// <summary>
     /// Lists every node that is reachable over any number of links, this node first. A node that dies or is partitioned
@@ -27,7 +27,7 @@ public static partial class FloodTogether
     public static async Task<IReadOnlyList<FloodNode>> NodesAsync(this Flood flood)
     {
         ArgumentNullException.ThrowIfNull(flood);
-        return (await PresenceService.OfAsync(flood).ConfigureAwait(false)).Nodes;
+        return (await flood.Services.PresenceAsync().ConfigureAwait(false)).Nodes;
     }
 
     /// <summary>
@@ -40,7 +40,7 @@ public static partial class FloodTogether
         this Flood flood, [EnumeratorCancellation] CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(flood);
-        var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+        var presence = await flood.Services.PresenceAsync().ConfigureAwait(false);
         for (IReadOnlyList<FloodNode>? previous = null; ;)
         {
             var change = presence.Changed;
@@ -78,7 +78,7 @@ public static partial class FloodTogether
         {
             await Task.WhenAny(asked.Task, flood.Completion).ConfigureAwait(false);
             await subscription.DisposeAsync().ConfigureAwait(false);
-            if (asked.Task.IsCompleted) await PresenceService.OfAsync(flood).ConfigureAwait(false);
+            if (asked.Task.IsCompleted) await flood.Services.PresenceAsync().ConfigureAwait(false);
         });
     }
 
@@ -110,7 +110,23 @@ public static partial class FloodTogether
         if (NodeDescriptionLimits.FindProblem(description, maxBytes) is { } problem)
             throw new ArgumentException(
                 $"The description cannot be published: {problem}. Use a topic for large values.", nameof(about));
-        var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+        var presence = await flood.Services.PresenceAsync().ConfigureAwait(false);
         presence.Describe(own => own with { About = description });
     }
+
+    /// <summary>Lists the nodes that are in the flood now.</summary>
+    public static Task<IReadOnlyList<FloodNode>> NodesAsync(this Flood flood, CancellationToken cancellation) =>
+        CancellableWait.Run(() => flood.NodesAsync(), cancellation);
+
+    /// <summary>Sets the description that other nodes see for this node.</summary>
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    [OverloadResolutionPriority(-1)] // calls that pass `default` keep binding to the overload with a JsonTypeInfo
+    public static Task DescribeAsync<T>(this Flood flood, T about, CancellationToken cancellation) =>
+        CancellableWait.Run(() => flood.DescribeAsync(about), cancellation);
+
+    /// <summary>Sets the description that other nodes see for this node.</summary>
+    public static Task DescribeAsync<T>(
+        this Flood flood, T about, JsonTypeInfo<T> type, CancellationToken cancellation) =>
+        CancellableWait.Run(() => flood.DescribeAsync(about, type), cancellation);
 }
