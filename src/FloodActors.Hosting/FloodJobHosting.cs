@@ -31,7 +31,8 @@ public static class FloodJobHosting
     /// <param name="name">Unique in the flood: 1 to 80 letters, digits, hyphens, underscores or dots.</param>
     /// <param name="configure">
     /// Changes the options, as in <c>options => options with { MaxConcurrency = 2 }</c>. The function receives the
-    /// defaults of a job: 21 attempts, a backoff from 1 second to 5 minutes, and a timeout of one hour.
+    /// defaults of a job: 21 attempts, a backoff from 1 second to 5 minutes, and a timeout of one hour. They also
+    /// apply if it returns new options that do not set them.
     /// </param>
     /// <param name="flood">The name of the flood.</param>
     /// <typeparam name="TJob">The job's class.</typeparam>
@@ -48,9 +49,10 @@ public static class FloodJobHosting
         Func<ConsumerOptions<TJob>, ConsumerOptions<TJob>>? configure = null, string flood = Flood.DefaultName)
         where THandler : class, IFloodHandler<TJob>
     {
-        var options = JobDefaults.Options<TJob>();
+        var options = JobDefaults.Complete(new ConsumerOptions<TJob>());
         if (configure is not null)
-            options = configure(options) ?? throw new ArgumentException("Return the options.", nameof(configure));
+            options = JobDefaults.Complete(
+                configure(options) ?? throw new ArgumentException("Return the options.", nameof(configure)));
         services.AddFloodJob<TJob>(name, flood);
         var topic = JobTopics.Of(name);
         if (InstancesOf<HandlerRegistration>(services).FirstOrDefault(one =>

@@ -102,12 +102,13 @@ public static class FloodNodeHosting
     }
 
     /// <summary>A deployment may supply the store's path, so the registrations decide which floods need one.</summary>
-    private static IsolationSetup CreateIsolation(AkkaConfigurationBuilder akka, IServiceProvider provider) => new(
-        provider.GetService<TimeProvider>(),
-        [
-            .. provider.GetServices<HandlerRegistration>().Where(one => one.IsDurable).Select(one => one.FloodName),
-            .. akka.Setups.OfType<HostedFloodRegistry>().Single().FloodsWithConsumerActors,
-        ]);
+    private static IsolationSetup CreateIsolation(AkkaConfigurationBuilder akka, IServiceProvider provider)
+    {
+        var floods = akka.Setups.OfType<HostedFloodRegistry>().Single();
+        var durable = provider.GetServices<HandlerRegistration>().Where(one => one.IsDurable)
+            .Select(one => ConfigurationToHoconConverter.KeyOf(one.FloodName.Text));
+        return new(provider.GetService<TimeProvider>(), [.. durable, .. floods.FloodsWithConsumerActors]);
+    }
 
     /// <summary>
     /// Adds the floods under <c>Instances</c>, except those that the application has added in code. A section alone

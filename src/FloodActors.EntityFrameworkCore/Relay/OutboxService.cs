@@ -35,7 +35,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
 
     public static string Description => $"The outbox of {Name}";
 
-    public string FloodName => floodName;
+    public FloodName FloodName { get; } = floodName;
 
     public bool KeepsRows => options.KeepUntilFinished;
 

@@ -169,8 +169,8 @@ internal static class FloodHealthChecks
             // They must not degrade the health check forever, so skip the job's subscription if the job is no longer
             // failing, or if this node does not run the job, for example because it was removed from the code.
             if (subscriber.Topic == RecurringJobStore.TopicOf(subscriber.Name)
-                && flood.Services.Members.Find(GroupDefinition.IdOf(subscriber.Topic, subscriber.Name))
-                    is null or { JobStatus.IsFailing: false }) continue;
+                && (flood.Services.Members.Find(GroupDefinition.IdOf(subscriber.Topic, subscriber.Name))
+                    is not { } member || RecurringJobStatus.Of(member) is { IsFailing: false })) continue;
             if (subscriber.SetAside > 0)
                 return $"the durable subscription '{subscriber.Name}' has {subscriber.SetAside} dead-lettered "
                     + $"messages; list them with: flood dead-letters {subscriber.Name}"

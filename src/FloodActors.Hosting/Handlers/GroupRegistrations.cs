@@ -25,7 +25,7 @@ internal static class GroupRegistrations
 
     /// <exception cref="InvalidOperationException">The handlers' types cannot be told apart.</exception>
     public static GroupHandler CreateHandler(
-        IServiceProvider services, Flood node, string flood, string topic, string group)
+        IServiceProvider services, Flood node, FloodName flood, string topic, string group)
     {
         var handlers = Of(services, flood, topic, group).ConvertAll(one => one.Consumer!.CreateHandler(services, node));
         return handlers is [var only] ? only : new TypeDispatchingHandler(handlers, topic, group);
@@ -50,7 +50,8 @@ internal static class GroupRegistrations
         if (registration == first) _ = CreateHandler(services, node, flood, topic, group!);
     }
 
-    private static List<HandlerRegistration> Of(IServiceProvider services, string flood, string topic, string? group) =>
+    private static List<HandlerRegistration> Of(
+        IServiceProvider services, FloodName flood, string topic, string? group) =>
     [
         .. services.GetServices<HandlerRegistration>().Where(one =>
             one.Consumer is not null && (one.FloodName, one.Topic, one.DurableName) == (flood, topic, group)),

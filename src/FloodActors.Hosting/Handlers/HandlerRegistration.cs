@@ -6,7 +6,7 @@ namespace FloodActors.Hosting;
 /// group. <c>Topic</c> is empty unless <see cref="HandlesMessages"/> is true.
 /// </summary>
 internal sealed record HandlerRegistration(
-    Type Handler, string Topic, string FloodName, string? DurableName,
+    Type Handler, string Topic, FloodName FloodName, string? DurableName,
     Func<IServiceProvider, Flood, CancellationToken, Task<StopHandler>> StartAsync)
 {
     public required HandlerKind Kind { get; init; }

@@ -30,5 +30,6 @@ internal interface IHandlerInbox
     /// that the consumer group or durable subscription <paramref name="name"/> has already handled this message.
     /// </summary>
     Task HandleAsync(
-        IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, CancellationToken cancellation);
+        IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, IJobCancellation? job,
+        CancellationToken cancellation);
 }

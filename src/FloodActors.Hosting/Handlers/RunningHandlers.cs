@@ -189,7 +189,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         ThrowIfNameIsShared();
         foreach (var (registration, flood) in floods) GroupRegistrations.Check(services, registration, flood);
         foreach (var outbox in services.GetServices<IOutboxStatus>())
-            if (outbox.Fence is { } fence) FloodOf(outbox.FloodName, "The outbox").Services.Fences.Add(fence);
+            if (outbox.Fence is { } fence) FloodOf(outbox.FloodName.Text, "The outbox").Services.Fences.Add(fence);
         // The host stops the actor system first if the handlers were registered before it.
         if (services.GetService<ActorSystem>() is { } system && HostedFloodRegistry.Of(system) is not null)
             CoordinatedShutdown.Get(system).AddTask(HostShutdownConfig.DrainPhase, "stop handler classes", async () =>
@@ -225,7 +225,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
 
     private Flood FloodOf(HandlerRegistration registration)
     {
-        var (name, user) = (registration.FloodName, registration.Description);
+        var (name, user) = (registration.FloodName.Text, registration.Description);
         var flood = FloodOf(name, user);
         if (!registration.IsDurable || flood.Settings.StorePath.Length > 0) return flood;
         throw new FloodConfigurationException(

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using FloodActors.Topics;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -7,6 +8,7 @@ namespace FloodActors.Hosting.Jobs;
 internal sealed class JobCatalog(IServiceProvider root, IEnumerable<JobRegistration> registrations)
 {
     private readonly ILookup<Type, JobRegistration> _byClass = registrations.ToLookup(job => job.Class);
+    private readonly ConcurrentDictionary<string, FloodName> _names = new();
 
     /// <summary>
     /// Returns the registration of the job's runtime class, or else the registration of <typeparamref name="TJob"/>.
@@ -17,15 +19,11 @@ internal sealed class JobCatalog(IServiceProvider root, IEnumerable<JobRegistrat
     public JobRegistration Find<TJob>(TJob job, Flood flood)
     {
         var type = job?.GetType() ?? throw new ArgumentNullException(nameof(job));
-        var registration = _byClass[type].Concat(_byClass[typeof(TJob)]).FirstOrDefault(IsInFlood)
+        var name = _names.GetOrAdd(flood.Name, static text => text);
+        var registration = _byClass[type].Concat(_byClass[typeof(TJob)]).FirstOrDefault(one => one.FloodName == name)
             ?? throw new InvalidOperationException(DescribeMissing(type, flood));
         registration.ThrowIfUnsupported(flood);
         return registration;
-
-        // One flood can have two names: its configuration section may be "MarketData" while Flood.Name is
-        // "market-data". A registration may use either, so if the names differ, look up the flood that the registration
-        // names and compare that flood's Name.
-        bool IsInFlood(JobRegistration one) => one.FloodName == flood.Name || FloodOf(one.FloodName).Name == flood.Name;
     }
 
     /// <summary>Returns the flood with this name, and starts it if it is not running yet.</summary>

@@ -15,6 +15,11 @@ internal static class JobDefaults
     /// </summary>
     public static RetryBackoff Backoff => new() { Initial = TimeSpan.FromSeconds(1), Max = TimeSpan.FromMinutes(5) };
 
-    public static ConsumerOptions<T> Options<T>() =>
-        new() { MaxAttempts = MaxAttempts, Backoff = Backoff, HandlerTimeout = HandlerTimeout };
+    /// <summary>Gives the options that the application has not set the defaults of a job.</summary>
+    public static ConsumerOptions<T> Complete<T>(ConsumerOptions<T> options) => options with
+    {
+        MaxAttempts = options.HasMaxAttempts ? options.MaxAttempts : MaxAttempts,
+        Backoff = options.HasBackoff ? options.Backoff : Backoff,
+        HandlerTimeout = options.HasTimeout ? options.HandlerTimeout : HandlerTimeout,
+    };
 }

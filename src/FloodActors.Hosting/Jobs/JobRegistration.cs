@@ -11,7 +11,7 @@ internal delegate ValueTask<PreparedAppend> JobEncoder(
 /// Maps a job's class to the job's name in one flood. The job's handler is not part of this record; it is registered
 /// separately, as a member of a consumer group.
 /// </summary>
-internal sealed record JobRegistration(string Name, Type Class, string FloodName, JobEncoder EncodeAsync)
+internal sealed record JobRegistration(string Name, Type Class, FloodName FloodName, JobEncoder EncodeAsync)
 {
     public string Topic { get; } = JobTopics.Of(Name);
 

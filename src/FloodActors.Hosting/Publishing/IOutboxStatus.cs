@@ -5,7 +5,7 @@ namespace FloodActors.Hosting;
 /// <summary>An outbox, as the health check and <c>WhenFloodIdleAsync</c> see it.</summary>
 internal interface IOutboxStatus
 {
-    string FloodName { get; }
+    FloodName FloodName { get; }
 
     /// <summary>
     /// Whether the outbox has <c>KeepUntilFinished</c>: a message's row stays in the database until the message has

@@ -19,7 +19,7 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
 
     public string Name => name;
 
-    public string FloodName => floodName;
+    public FloodName FloodName { get; } = floodName;
 
     public JobSchedule Schedule => schedule;
 

@@ -30,7 +30,7 @@ public sealed record ConsumerOptions<T>
     /// A message is dead-lettered after this many attempts, counted across all members. The default is 10. Null retries
     /// for ever, and the message then blocks its ordering key.
     /// </summary>
-    public int? MaxAttempts { get; init => field = OptionCheck.Positive(value); } = 10;
+    public int? MaxAttempts { get; init => (field, HasMaxAttempts) = (OptionCheck.Positive(value), true); } = 10;
 
     /// <summary>
     /// Whether a message that has used up its attempts is tried once more after another message has succeeded, so that
@@ -40,14 +40,17 @@ public sealed record ConsumerOptions<T>
     public bool RetryDeadLettersAfterSuccess { get; init; }
 
     /// <summary>The delays between attempts. The default doubles from 100 ms to 30 s.</summary>
-    public RetryBackoff Backoff { get; init => field = value ?? throw new ArgumentNullException(nameof(value)); } =
-        new(); // not RetryBackoff.Default, because the configuration binder writes into the existing instance
+    public RetryBackoff Backoff
+    {
+        get;
+        init => (field, HasBackoff) = (value ?? throw new ArgumentNullException(nameof(value)), true);
+    } = new(); // not RetryBackoff.Default, because the configuration binder writes into the existing instance
 
     /// <summary>
     /// An attempt that takes longer is cancelled, and counts as failed. Time in an actor's mailbox does not count. The
     /// default is 5 minutes; null means no limit.
     /// </summary>
-    public TimeSpan? HandlerTimeout { get; init => field = OptionCheck.Positive(value); } =
+    public TimeSpan? HandlerTimeout { get; init => (field, HasTimeout) = (OptionCheck.Positive(value), true); } =
         SubscriptionOptions.DefaultHandlerTimeout;
 
     /// <summary>
@@ -76,6 +79,13 @@ public sealed record ConsumerOptions<T>
     /// constant on all members. By default a new group starts with the oldest stored message.
     /// </summary>
     public DateTimeOffset StartFrom { get; init; }
+
+    // Whether the application has set these options, for which a job has other defaults.
+    internal bool HasMaxAttempts { get; private init; }
+
+    internal bool HasBackoff { get; private init; }
+
+    internal bool HasTimeout { get; private init; }
 
     /// <summary>The registered handler class, which names the member in the log; otherwise null.</summary>
     internal Type? HandlerClass { get; init; }

@@ -78,7 +78,8 @@ public static class FloodQueryExtensions
     /// Sends a query to one node, which answers with the responder that it has registered with <c>AnswerAsync</c>.
     /// </summary>
     /// <param name="flood">The flood.</param>
-    /// <param name="node">The node, from <see cref="NodesAsync(Flood)"/> or an earlier query.</param>
+    /// <param name="node">The node, from <see cref="FloodPresenceExtensions.NodesAsync(Flood)"/> or an earlier
+    /// query.</param>
     /// <param name="name">The name of the query.</param>
     /// <param name="question">The question.</param>
     /// <param name="timeout">How long to wait for the answer.</param>

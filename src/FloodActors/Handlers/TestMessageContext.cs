@@ -15,12 +15,14 @@ public static class TestMessageContext
     /// <param name="value">The value.</param>
     /// <param name="headers">The message's headers; null for none.</param>
     /// <param name="codec">Encodes the message's body; null for the default codec.</param>
+    /// <param name="isJobCancelled">Whether the job is cancelled, and its token has therefore fired.</param>
     /// <typeparam name="T">The type of the topic's values.</typeparam>
     /// <exception cref="ArgumentException">The topic's name or the headers could not be published.</exception>
     [RequiresUnreferencedCode(FloodCodec.Reflects)]
     [RequiresDynamicCode(FloodCodec.Reflects)]
     public static MessageContext<T> Create<T>(
-        string topic, T value, IReadOnlyDictionary<string, string>? headers = null, IFloodCodec<T>? codec = null)
+        string topic, T value, IReadOnlyDictionary<string, string>? headers = null, IFloodCodec<T>? codec = null,
+        bool isJobCancelled = false)
     {
         ArgumentNullException.ThrowIfNull(value);
         codec ??= FloodCodec.DefaultOf<T>();
@@ -40,6 +42,15 @@ public static class TestMessageContext
         {
             Header = header,
         };
-        return new MessageContext<T>(value, message);
+        return new MessageContext<T>(value, message)
+        {
+            Cancellation = new CancellationToken(isJobCancelled),
+            JobCancellation = isJobCancelled ? new CancelledJob() : null,
+        };
+    }
+
+    private sealed class CancelledJob : IJobCancellation
+    {
+        public bool IsJobCancelled => true;
     }
 }

@@ -52,6 +52,41 @@ public sealed class JobRegistrationTests : EnqueueTest
             new RetryBackoff { Initial = TimeSpan.FromSeconds(1), Max = TimeSpan.FromMinutes(5) }, options["Backoff"]);
     }
 
+    [Fact]
+    public void New_options_get_the_defaults_of_a_job_for_what_they_do_not_set()
+    {
+        Assert.Equal(OptionsOf(null), OptionsOf(_ => new()));
+        Assert.Equal(
+            OptionsOf(options => options with { MaxAttempts = 10, HandlerTimeout = null, Backoff = new() }),
+            OptionsOf(_ => new() { MaxAttempts = 10, HandlerTimeout = null, Backoff = new() }));
+        Assert.Contains(("MaxAttempts", 10), OptionsOf(_ => new() { MaxAttempts = 10 }));
+
+        static (string, object?)[] OptionsOf(
+            Func<ConsumerOptions<SendWelcome>, ConsumerOptions<SendWelcome>>? change) =>
+            new ServiceCollection().AddFloodJob<SendWelcome, Failing>("welcome", change).BuildServiceProvider()
+                .GetServices<HandlerRegistration>().Single(one => one.Consumer is not null).Consumer!.MemberOptions;
+    }
+
+    [Fact]
+    public void Both_spellings_of_a_floods_name_register_for_one_flood()
+    {
+        var services = new ServiceCollection().AddFloodJob<SendWelcome, Failing>("welcome", flood: "MarketData");
+
+        var error = Assert.Throws<ArgumentException>(
+            () => services.AddFloodJob<SendWelcome, Failing>("welcome", flood: "market-data"));
+
+        Assert.Contains("already has the handler", error.Message);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Unit_test_can_give_a_handler_a_cancelled_job(bool isCancelled)
+    {
+        var context = TestMessageContext.Create("jobs", 1, isJobCancelled: isCancelled) with { Attempt = 2 };
+
+        Assert.Equal(isCancelled, context.IsJobCancelled());
+        Assert.Equal(isCancelled, context.Cancellation.IsCancellationRequested);
+    }
+
     [Theory]
     [InlineData(null, 21), InlineData(2, 2)]
     public async Task Failing_job_is_dead_lettered_after_its_attempts(int? configured, int attempts)

@@ -1,7 +1,6 @@
 using System.Data;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
-using FloodActors.Groups;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 
@@ -84,13 +83,12 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     /// <summary>
     /// Throws if the handler may have returned without running all of its steps, so that the message is retried.
     /// </summary>
-    public void ThrowIfUnfinished()
+    public void ThrowIfUnfinished(IJobCancellation? job)
     {
         // If the handler has used the inbox and its token is cancelled, it may have left out steps, so throw to get a
         // retry. Do not throw if the token fired on a request to cancel the job. Such a job is never retried, so the
         // handler's own result stands.
-        if (_isUsed && !CancelledJobTokens.Contains(delivery.Cancellation))
-            delivery.Cancellation.ThrowIfCancellationRequested();
+        if (_isUsed && job?.IsJobCancelled != true) delivery.Cancellation.ThrowIfCancellationRequested();
         if (Volatile.Read(ref _refusal) is { } refusal) ExceptionDispatchInfo.Throw(refusal);
     }
 

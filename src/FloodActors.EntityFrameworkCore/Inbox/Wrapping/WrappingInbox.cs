@@ -61,7 +61,8 @@ internal sealed class WrappingInbox<TContext> : IHandlerInbox
     }
 
     public async Task HandleAsync(
-        IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, CancellationToken cancellation)
+        IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, IJobCancellation? job,
+        CancellationToken cancellation)
     {
         var context = scope.GetRequiredService<TContext>();
         if (TableSql.HasTransaction(context))

@@ -27,16 +27,8 @@ internal static class RecurringJobGauges
         GroupTelemetry.Meter.CreateObservableGauge(
             $"flood.recurring.{name}",
             () => from member in GroupTelemetry.AllMembers
-                where member.RecurringJob.Schedule is not null
-                select new Measurement<long>(read(StatusOf(member)), member.Telemetry.Tags),
+                let job = RecurringJobStatus.Of(member)
+                where job is not null
+                select new Measurement<long>(read(job), member.Telemetry.Tags),
             unit, description);
-
-    private static RecurringJobStatus StatusOf(GroupRunner member)
-    {
-        var (schedule, lastRun) = member.RecurringJob;
-        return new(member.Status, schedule!, lastRun, member.Flood.ScheduleTime)
-        {
-            Fence = member.Flood.Services.Fences.OfRecurringJobs,
-        };
-    }
 }

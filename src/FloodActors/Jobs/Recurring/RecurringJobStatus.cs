@@ -109,4 +109,12 @@ internal sealed record RecurringJobStatus(
         }
         return jobs;
     }
+
+    /// <summary>Returns the status of a local member's recurring job, without a wait; null for other groups.</summary>
+    public static RecurringJobStatus? Of(GroupRunner member) => member.RecurringJob is not ({ } schedule, var lastRun)
+        ? null
+        : new(member.Status, schedule, lastRun, member.Flood.ScheduleTime)
+        {
+            Fence = member.Flood.Services.Fences.OfRecurringJobs,
+        };
 }
