@@ -47,7 +47,6 @@
     - href: guides/operations.md
     - href: guides/troubleshooting.md
     - href: guides/scaling.md
-    - href: guides/upgrading.md
 - name: Reference
   items:
     - href: reference/api.md

@@ -4,5 +4,3 @@
 - name: API
   href: ../../artifacts/site/api/
   topicUid: FloodActors
-- name: Upgrading
-  href: ../../UPGRADING.md

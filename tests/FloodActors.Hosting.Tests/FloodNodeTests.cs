@@ -171,7 +171,7 @@ public sealed class FloodNodeTests : InFolder
     [InlineData("Port", "70000", "Port = 70000 is wrong")]
     [InlineData("Hardened", "maybe", "true or false")]
     [InlineData("Peerz", "x", "peers")]
-    [InlineData("Capacity", "10", "dotnet add package FloodActors.Store")]
+    [InlineData("Capacity", "10", "\"Store\": { \"Path\"")]
     public async Task Missing_prerequisite_or_invalid_setting_fails_the_start(string key, string value, string remedy)
     {
         using var host = Build(

@@ -56,7 +56,6 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
             {register}
             cd ../elsewhere
             {blocks[1]}
-            dotnet add package FloodActors.Store
             cp ~/Program.cs .
             dotnet build --nologo -v q
             DOTNET_ROOT=$(dirname "$(realpath "$(command -v dotnet)")") ~/.dotnet/tools/flood --version

@@ -50,7 +50,7 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
 
     /// <summary>Returns a sentence to append to the refusal of a message in the default format; else null.</summary>
     public string? AdviceFor(FloodMessage message) => _earlier.Value?.Name == message.Codec
-        ? " To read both formats during a migration, see docs/guides/upgrading.md#changing-a-codec." : null;
+        ? " To read both formats during a migration, see docs/reference/serialization.md#changing-a-codec." : null;
 
     /// <summary>Takes from an earlier codec's value the members that the configured codec removes.</summary>
     public T WithoutRemovedMembers(FloodMessage message, T value, CodecFallbackReporter? reporter)

@@ -237,7 +237,7 @@ public sealed class CodecFallbackTests : IAsyncLifetime
             await (i % 2 == 0 ? flood.Topic("prices", json) : flood.Topic<Price>("prices")).PublishAsync(new Price(i));
         await Eventually.Holds(() => prices.Count == 6, "both formats are read");
         Assert.Equal([0, 1, 2, 3, 4, 5], prices.Select(price => price.Amount));
-        Assert.Contains("docs/guides/upgrading.md#changing-a-codec", Assert.Single(await WarningsAsync()));
+        Assert.Contains("docs/reference/serialization.md#changing-a-codec", Assert.Single(await WarningsAsync()));
     }
 
     [Fact]
