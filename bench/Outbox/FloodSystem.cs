@@ -26,7 +26,8 @@ internal sealed class FloodSystem(
     public bool HasReminders => reminders > 0;
 
     /// <summary>Returns whether a replica runs the relay, which is a singleton task with one partition.</summary>
-    public static bool IsRelaying(IServiceProvider root) => root.GetRequiredService<Flood>().GetLocalGroups()
+    public static bool IsRelaying(IServiceProvider root) => root.GetRequiredService<Flood>()
+        .GetGroupsAsync().GetAwaiter().GetResult()
         .Where(group => group.Name.StartsWith("outbox-", StringComparison.Ordinal))
         .Any(group => group.Members.Any(member => member is { IsSelf: true, Partitions: > 0 }));
 

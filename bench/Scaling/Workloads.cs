@@ -86,8 +86,8 @@ internal static class Workloads
         }
 
         long CommonGeneration() =>
-            fleet.Nodes.Select(node => node.GetLocalGroups().Single().Generation).Distinct().ToList() is [var only]
-                ? only : 0;
+            fleet.Nodes.Select(node => node.GetGroupsAsync().GetAwaiter().GetResult().Single().Generation)
+                .Distinct().ToList() is [var only] ? only : 0;
     }
 
     /// <summary>Returns the quietest of several intervals, because earlier work may still cause traffic.</summary>
