@@ -1,22 +1,8 @@
-using System.ComponentModel;
-
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The options of an inbox.</summary>
 public sealed record FloodInboxOptions
 {
-    /// <summary>
-    /// Used only by the superseded <c>AddFloodInbox&lt;TContext&gt;</c>, which runs whole handlers in a transaction.
-    /// Lists the names of the consumer groups, recurring jobs and durable subscriptions whose handler classes run that
-    /// way. If the list is empty, which is the default, all of their handler classes do.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IReadOnlyCollection<string> AppliesTo
-    {
-        get;
-        init => field = value ?? throw new ArgumentNullException(nameof(AppliesTo));
-    } = [];
-
     /// <summary>
     /// Maps the name of a group or durable subscription to the consumer name in its receipts, which has 1 to 256
     /// characters. By default the two are equal. A renamed group keeps its receipts if it is mapped to its old name.

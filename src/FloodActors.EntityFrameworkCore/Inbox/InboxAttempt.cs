@@ -16,15 +16,15 @@ namespace FloodActors.EntityFrameworkCore;
 /// <param name="logger">The inbox's logger.</param>
 internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, SqliteWriterQueue writers, ILogger logger)
 {
+    private const string CommittedEarly =
+        "The handler's SQL has committed the inbox's transaction, so some or all of its work has taken effect, and a "
+        + "retry repeats that work. Remove statements that commit, such as COMMIT or MySQL's TRUNCATE, or move that "
+        + "code out of the work of RunOnceAsync.";
+
     private readonly DbContext _context = work.Context;
     private readonly InboxTable _table = new(work.Context);
     private IDisposable? _turn;
     private IDbContextTransaction? _transaction;
-
-    private string CommittedEarly =>
-        "The handler's SQL has committed the inbox's transaction, so some or all of its work has taken effect, and a "
-        + "retry repeats that work. Remove statements that commit, such as COMMIT or MySQL's TRUNCATE, or "
-        + $"{work.OptOut}.";
 
     public Task<InboxResult> RunAsync(TimeSpan lockTimeout, CancellationToken cancellation) =>
         new SingleAttemptStrategy(_context)
@@ -50,13 +50,13 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
 
     private async Task RunWorkAsync(TimeSpan lockTimeout, CancellationToken cancellation)
     {
-        var guard = new TransactionGuard(_context, _table.Dialect, work.OptOut);
+        var guard = new TransactionGuard(_context, _table.Dialect);
         try
         {
             await guard.RunAsync(async () =>
             {
                 await new UnawaitedOperationGuard(_context).RunAsync(work.RunAsync).ConfigureAwait(false);
-                await work.FinishAsync().ConfigureAwait(false);
+                work.RequireSaved();
             }).ConfigureAwait(false);
             // Do not commit if the handler was cancelled. The work may have reacted by returning before it was
             // complete, or the message may already have been given up and moved to the dead letters.
@@ -132,9 +132,8 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         try
         {
             _turn = await writers.EnterAsync(_table.Sql, wait.Token).ConfigureAwait(false);
-            _transaction = await (work.IsolationLevel == IsolationLevel.Unspecified
-                ? _context.Database.BeginTransactionAsync(wait.Token)
-                : _context.Database.BeginTransactionAsync(work.IsolationLevel, wait.Token)).ConfigureAwait(false);
+            _transaction = await _context.Database.BeginTransactionAsync(work.IsolationLevel, wait.Token)
+                .ConfigureAwait(false);
             return await ClaimAsync(wait.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException or DbException

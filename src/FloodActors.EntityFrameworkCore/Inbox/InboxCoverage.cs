@@ -10,24 +10,21 @@ namespace FloodActors.EntityFrameworkCore;
 internal sealed class InboxCoverage(
     IEnumerable<HandlerRegistration> registrations, string flood, FloodInboxOptions options)
 {
-    public IReadOnlyList<HandlerRegistration> Handlers { get; } =
-    [
-        .. registrations.Where(one => one is { IsDurable: true, HandlesMessages: true } && one.FloodName == flood
-            && (options.AppliesTo.Count == 0 || options.AppliesTo.Contains(one.DurableName))),
-    ];
+    private readonly HandlerRegistration[] _handlers =
+        [.. registrations.Where(one => one is { IsDurable: true, HandlesMessages: true } && one.FloodName == flood)];
 
     /// <summary>The names of the covered groups and durable subscriptions.</summary>
-    public IEnumerable<string> Names => Handlers.Select(handler => handler.DurableName!).Distinct();
+    public IEnumerable<string> Names => _handlers.Select(handler => handler.DurableName!).Distinct();
 
     public string ConsumerOf(string name) => options.ConsumerNames.GetValueOrDefault(name, name);
 
     /// <summary>Returns why the options cannot take effect, as the end of a sentence about the inbox.</summary>
     public string? FindProblem()
     {
-        if (options.AppliesTo.Concat(options.ConsumerNames.Keys).Except(Names).ToList() is [var unknown, ..])
+        if (options.ConsumerNames.Keys.Except(Names).ToList() is [var unknown, ..])
             return $"names '{unknown}', but covers no handler class with that group or DurableName in the flood "
                 + $"'{flood}'. Lambdas, actors and singleton tasks cannot have an inbox. Register a class with "
-                + "AddFloodConsumer or AddFloodSubscriber, or correct AppliesTo and ConsumerNames.";
+                + "AddFloodConsumer or AddFloodSubscriber, or correct ConsumerNames.";
         foreach (var (name, consumer) in options.ConsumerNames)
             if (string.IsNullOrWhiteSpace(consumer) || consumer.Length > FloodInboxReceipt.MaxConsumerLength)
                 return $"needs a consumer name of 1 to {FloodInboxReceipt.MaxConsumerLength} characters for '{name}'.";
@@ -43,7 +40,7 @@ internal sealed class InboxCoverage(
     public string? FindSharedReceipts(string name)
     {
         var members =
-            Handlers.GroupBy(one => (Name: one.DurableName!, one.Topic, one.IsSubscriber), one => one.Handler);
+            _handlers.GroupBy(one => (Name: one.DurableName!, one.Topic, one.IsSubscriber), one => one.Handler);
         return (
             from first in members
             where first.Key.Name == name

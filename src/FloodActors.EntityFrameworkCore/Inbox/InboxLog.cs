@@ -47,33 +47,4 @@ internal static partial class InboxLog
         "The inbox of {Context} cannot delete expired receipts, and tries again after a later step. The current step "
             + "has succeeded. See the exception, and check that the application may delete from the inbox's table")]
     public static partial void CleanUpFailed(this ILogger logger, Exception exception, string context);
-
-    [LoggerMessage(
-        LogLevel.Warning,
-        "The inbox of {Context} cannot delete expired receipts, and retries with backoff. See the exception, and check "
-            + "that the database is reachable and has the inbox's table")]
-    public static partial void CleanUpFailing(this ILogger logger, Exception exception, string context);
-
-    [LoggerMessage(LogLevel.Information, "The inbox of {Context} deletes expired receipts again")]
-    public static partial void CleanUpRecovered(this ILogger logger, string context);
-
-    [LoggerMessage(
-        LogLevel.Warning,
-        "The inbox of {Context} covers no handler on this instance. It applies only to classes that are registered "
-            + "with AddFloodConsumer, or with AddFloodSubscriber and a DurableName")]
-    public static partial void NothingCovered(this ILogger logger, string context);
-
-    [LoggerMessage(
-        LogLevel.Information,
-        "The inbox of {Context} wraps these handlers in a transaction, and saves for them: {Wrapped}. It neither wraps "
-            + "nor saves for these: {Others}. AddFloodInbox<TContext> is superseded by IFloodInbox.RunOnceAsync")]
-    public static partial void HandlersWrapped(this ILogger logger, string context, string wrapped, string others);
-
-    [LoggerMessage(
-        LogLevel.Warning,
-        "The inbox of {Context} wraps each run of the recurring job '{Job}' in one transaction. Nothing that the run "
-            + "saves is visible before its end, and a failure undoes all of it, but not its calls to other systems. If "
-            + "you intend that, name the job in FloodInboxOptions.AppliesTo. Otherwise, name only the other handlers "
-            + "there, and let the job save, or call IFloodInbox.RunOnceAsync")]
-    public static partial void RecurringJobWrapped(this ILogger logger, string context, string job);
 }

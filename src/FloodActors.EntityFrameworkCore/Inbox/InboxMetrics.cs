@@ -6,9 +6,9 @@ using FloodActors.Presence;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Counts, for each consumer, the messages that a flood's inboxes skip because they were already handled. Each counter
-/// is published with the value zero from the start. Otherwise its first sample would be 1, and a monitoring system
-/// would not see that as an increase.
+/// Counts, for each consumer, the steps that a flood's inbox skips because they have a receipt. Each counter is
+/// published with the value zero from the start. Otherwise its first sample would be 1, and a monitoring system would
+/// not see that as an increase.
 /// </summary>
 internal sealed class InboxMetrics
 {

@@ -11,21 +11,17 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 internal sealed class InboxRunner
 {
-    private static readonly TimeSpan PostponementDelay = TimeSpan.FromSeconds(1);
-
     /// <summary>Covers a store that deletes late, and the difference between two instances' clocks.</summary>
     private static readonly TimeSpan RetentionMargin = TimeSpan.FromDays(7);
 
     private readonly RunningHandlers _handlers;
     private readonly string _floodName;
     private readonly FloodInboxOptions _options;
-    private readonly InboxMetrics _metrics;
+    private readonly InboxMetrics _metrics = new();
 
-    public InboxRunner(IServiceProvider root, string floodName, FloodInboxOptions options, SqliteWriterQueue writers)
+    public InboxRunner(IServiceProvider root, string floodName, FloodInboxOptions options)
     {
         (_handlers, _floodName, _options) = (root.GetRequiredService<RunningHandlers>(), floodName, options);
-        _metrics = root.GetRequiredKeyedService<InboxMetrics>(floodName);
-        Writers = writers;
         Coverage = new InboxCoverage(root.GetServices<HandlerRegistration>(), floodName, options);
         Logger = root.GetRequiredService<ILoggerFactory>().CreateLogger("FloodActors.EntityFrameworkCore.Inbox");
     }
@@ -34,22 +30,14 @@ internal sealed class InboxRunner
 
     public ILogger Logger { get; }
 
-    public SqliteWriterQueue Writers { get; }
+    public SqliteWriterQueue Writers { get; } = new();
 
     public TimeSpan LockTimeout => _options.LockTimeout;
 
-    private Flood Flood => field ??= _handlers.FloodOf(_floodName, "The inbox");
+    private Flood Flood => field ??= _handlers.FloodOf(_floodName, StepInbox.Description);
 
     private long RetentionMs => (long)(_options.Retention?.TotalMilliseconds ?? RetentionMargin.TotalMilliseconds
         + Math.Max(Flood.Settings.StoreKeepFor.TotalMilliseconds, Flood.Settings.StoreKeepUnhandled.TotalMilliseconds));
-
-    /// <summary>
-    /// Creates the exception that postpones a message because another open transaction has inserted its receipt, the
-    /// row that marks the message as handled. That transaction may still commit or roll back, so the message is tried
-    /// again later, and this try does not count towards its limit of attempts.
-    /// </summary>
-    public static RetryAfterException CreatePostponement() =>
-        new(PostponementDelay, "Another transaction holds the message's receipt.") { CountsAsAttempt = false };
 
     public void StartMetrics() => _metrics.Start(Flood, Coverage.Names.Select(Coverage.ConsumerOf));
 
@@ -85,17 +73,9 @@ internal sealed record InboxDelivery(string Name, FloodMessage Message, Cancella
 /// A handler's database work, which commits in one transaction with its <see cref="FloodInboxReceipt"/>.
 /// </summary>
 /// <param name="Context">The context that runs the transaction.</param>
+/// <param name="Step">The step's name, or null.</param>
+/// <param name="IsolationLevel">The isolation level of the transaction.</param>
 /// <param name="RunAsync">The application's code.</param>
-/// <param name="FinishAsync">
-/// Runs between the application's code and the commit. Depending on the kind of inbox, it saves the context's unsaved
-/// changes, or throws if there are any.
-/// </param>
-/// <param name="OptOut">
-/// The phrase with which error messages tell the user how to run code outside the inbox's transaction.
-/// </param>
-internal sealed record InboxWork(DbContext Context, Func<Task> RunAsync, Func<Task> FinishAsync, string OptOut)
-{
-    public string? Step { get; init; }
-
-    public IsolationLevel IsolationLevel { get; init; } = IsolationLevel.Unspecified;
-}
+/// <param name="RequireSaved">Runs after the application's code, and throws if the context has unsaved changes.</param>
+internal sealed record InboxWork(
+    DbContext Context, string? Step, IsolationLevel IsolationLevel, Func<Task> RunAsync, Action RequireSaved);

@@ -5,12 +5,9 @@ namespace FloodActors.EntityFrameworkCore;
 /// <summary>
 /// Lets an inbox's transactions take turns on an SQLite database, which allows one writer at a time. Without this
 /// queue, the driver would block a thread for each waiting transaction, and serve the transactions in no fixed order.
+/// Each connection string has its own queue, so that transactions on different files do not wait for each other.
 /// </summary>
-/// <param name="isPerDatabase">
-/// True for one queue per connection string, so that transactions on different database files do not wait for each
-/// other. False for a single queue that all databases share.
-/// </param>
-internal sealed class SqliteWriterQueue(bool isPerDatabase)
+internal sealed class SqliteWriterQueue
 {
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _writers = new();
 
@@ -18,7 +15,7 @@ internal sealed class SqliteWriterQueue(bool isPerDatabase)
     public async ValueTask<IDisposable?> EnterAsync(TableSql table, CancellationToken cancellation)
     {
         if (!table.Dialect.HasOneWriter) return null;
-        var writer = _writers.GetOrAdd(isPerDatabase ? table.ConnectionString : "", _ => new SemaphoreSlim(1));
+        var writer = _writers.GetOrAdd(table.ConnectionString, _ => new SemaphoreSlim(1));
         await writer.WaitAsync(cancellation).ConfigureAwait(false);
         return new Turn(writer);
     }

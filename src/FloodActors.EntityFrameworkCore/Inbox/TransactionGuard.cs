@@ -11,10 +11,7 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 /// <param name="context">The inbox's context, which has begun the transaction.</param>
 /// <param name="dialect">The dialect of the context's database.</param>
-/// <param name="optOut">
-/// The phrase with which error messages tell the user how to run code outside the inbox's transaction.
-/// </param>
-internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, string optOut)
+internal sealed class TransactionGuard(DbContext context, SqlDialect dialect)
 {
     public const string EndedTransaction =
         "The inbox's transaction has ended before its work, so the attempt has failed. Do not roll back or dispose "
@@ -140,8 +137,9 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     private InvalidOperationException RefuseOther(DbContext other) => Refuse(
         "The handler writes or begins a transaction through "
         + $"{(other.GetType() == context.GetType() ? "another instance of " : "")}{other.GetType().Name}, outside the "
-        + $"inbox's transaction. Use the inbox's instance of {context.GetType().Name}, or {optOut}. A context of the "
-        + "same database can also join the transaction, with SetDbConnection and UseTransaction.");
+        + $"inbox's transaction. Use the inbox's instance of {context.GetType().Name}, or move that code out of the "
+        + "work of RunOnceAsync. A context of the same database can also join the transaction, with SetDbConnection "
+        + "and UseTransaction.");
 
     private InvalidOperationException Refuse(string message)
     {

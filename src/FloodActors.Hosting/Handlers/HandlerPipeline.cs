@@ -5,8 +5,8 @@ namespace FloodActors.Hosting;
 /// <summary>
 /// Calls the application's handler classes, each time in a new service scope. A message passes through the
 /// <see cref="IFloodHandlerFilter"/> services in the order of their registration, then through the handler's
-/// <see cref="IHandlerInbox"/> if it has one, and then reaches the handler. An inbox records handled messages in the
-/// application's database, so that duplicates are skipped.
+/// <see cref="IHandlerInbox"/> if it has one, and then reaches the handler. An inbox lets the handler record its work
+/// in the application's database, so that the work is not repeated.
 /// </summary>
 internal static class HandlerPipeline
 {
@@ -14,8 +14,8 @@ internal static class HandlerPipeline
         IServiceProvider provider, string flood, string? group, string? durableName)
         where THandler : IFloodHandler<T>
     {
-        var inbox = durableName is null ? null : provider.GetServices<IHandlerInbox>()
-            .Where(one => one.Covers(flood, durableName)).MaxBy(one => one.WrapsHandlers);
+        var inbox = durableName is null ? null
+            : provider.GetServices<IHandlerInbox>().SingleOrDefault(one => one.Covers(flood, durableName));
         return context => HandleInScopeAsync<THandler, T>(provider, context, group, inbox, durableName);
     }
 

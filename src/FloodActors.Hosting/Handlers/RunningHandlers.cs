@@ -85,7 +85,6 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         {
             Flood flood;
             lock (_gate) flood = (_floods ??= Prepare())[registration];
-            foreach (var inbox in services.GetServices<IHandlerInbox>()) await inbox.CheckAsync().ConfigureAwait(false);
             var scope = services.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
             {
@@ -188,6 +187,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         var floods = registrations.ToDictionary(registration => registration, FloodOf);
         ThrowIfNameIsShared();
         foreach (var (registration, flood) in floods) GroupRegistrations.Check(services, registration, flood);
+        foreach (var inbox in services.GetServices<IHandlerInbox>()) inbox.Check();
         foreach (var outbox in services.GetServices<IOutboxStatus>())
             if (outbox.Fence is { } fence) FloodOf(outbox.FloodName.Text, "The outbox").Services.Fences.Add(fence);
         // The host stops the actor system first if the handlers were registered before it.

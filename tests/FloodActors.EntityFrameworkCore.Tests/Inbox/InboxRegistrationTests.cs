@@ -6,56 +6,41 @@ namespace FloodActors.EntityFrameworkCore.Tests.Inbox;
 public sealed class InboxRegistrationTests : InboxTest
 {
     [Theory]
-    [InlineData("names 'wrok', but covers no handler class"), InlineData("names 'task', but covers no handler class")]
-    [InlineData("names 'old', but covers no handler class"), InlineData("consumer name of 1 to 256 characters")]
-    [InlineData("modelBuilder.AddFloodInbox()"), InlineData("Register WorkDb as a scoped service")]
-    [InlineData("and so does another inbox"), InlineData("only one of the group 'work' of 'jobs' and the subscription")]
-    [InlineData("only one of the group 'work' of 'jobs' and the group 'mail'"), InlineData("cannot create its context")]
-    public async Task Registration_that_cannot_take_effect_fails_the_start(string error)
+    [InlineData("task", 4, "names 'task', but covers no handler class")]
+    [InlineData("old", 4, "names 'old', but covers no handler class")]
+    [InlineData("work", 257, "consumer name of 1 to 256 characters")]
+    public async Task Consumer_name_that_cannot_take_effect_fails_the_start(string name, int length, string error)
     {
-        var service = Build(call => call.Add(), services =>
-        {
-            services.AddFloodConsumer<Worker, string>("jobs", "work");
-            _ = error.Split(' ') switch
-            {
-                [_, "'wrok',", ..] => services.AddFloodInbox<WorkDb>(new() { AppliesTo = ["work", "wrok"] }),
-                [_, "'task',", ..] =>
-                    services.AddFloodSingleton<IdleTask>("task").AddFloodInbox<WorkDb>(new() { AppliesTo = ["task"] }),
-                [_, "'old',", ..] => services.AddFloodInbox<WorkDb>(Mapping("old", "work")),
-                ["consumer", ..] => services.AddFloodInbox<WorkDb>(Mapping("work", new string('n', 257))),
-                [_] => services.AddScoped(_ => new PlainDb(Use(new DbContextOptionsBuilder()).Options))
-                    .AddFloodInbox<PlainDb>(),
-                ["Register", ..] => services.AddTransient(_ => Open()).AddFloodInbox<WorkDb>(),
-                ["and", ..] => services.AddFloodInbox<WorkDb>().AddFloodInbox<ShopDb>(),
-                [.., "subscription"] => services.AddFloodInbox<WorkDb>()
-                    .AddFloodSubscriber<Recorder<string>, string>(">", new() { DurableName = "work" }),
-                [.., "'mail'"] => services.AddFloodInbox<WorkDb>(Mapping("mail", "work"))
-                    .AddFloodConsumer<Recorder<string>, string>("jobs", "mail"),
-                _ => services.AddFloodInbox<ShopDb>(),
-            };
-        });
+        var service = Build(_ => Task.CompletedTask, services => services
+            .AddFloodConsumer<Worker, string>("jobs", "work").AddFloodSingleton<IdleTask>("task")
+            .AddFloodInbox(Mapping(name, new string('n', length))));
         AssertContains(error, (await Assert.ThrowsAsync<FloodConfigurationException>(service.StartAsync)).Message);
     }
 
-    [Fact]
-    public void Second_registration_for_a_context_is_refused() => Assert.Throws<InvalidOperationException>(
-        () => new ServiceCollection().AddFloodInbox<WorkDb>().AddFloodInbox<WorkDb>());
-
-    [Fact]
-    public async Task Inbox_that_covers_nothing_warns()
+    [Theory, InlineData("subscription"), InlineData("group 'mail'")]
+    public async Task Step_is_refused_if_another_handler_class_would_have_its_receipt(string other)
     {
-        var service = await Build(call => call.Add(), services => services.AddFloodInbox<WorkDb>()
-            .AddFloodSubscriber<Worker, string>("jobs")).StartAsync();
-        await service.Log.ExpectAsync("covers no handler");
+        var service = await Build(Once(call => call.SaveAsync()), services =>
+        {
+            services.AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt);
+            if (other == "subscription")
+                services.AddFloodInbox()
+                    .AddFloodSubscriber<Recorder<string>, string>(">", new() { DurableName = "work" });
+            else
+                services.AddFloodInbox(Mapping("mail", "work"))
+                    .AddFloodConsumer<Recorder<string>, string>("jobs", "mail");
+        }).StartAsync();
+        await service.RunAsync("a");
+        var error = Assert.IsType<FloodConfigurationException>(service.Failures.Of("a"));
+        AssertContains($"only one of the group 'work' of 'jobs' and the {other}", error.Message);
     }
 
     [Fact]
-    public async Task Only_the_named_group_is_covered_with_all_its_types_and_topics()
+    public async Task Group_has_receipts_for_all_its_types_and_topics_and_a_group_that_never_calls_has_none()
     {
-        var service = await Build(call => call.Add(), services => services
-            .AddFloodInbox<WorkDb>(new() { AppliesTo = ["orders"] })
-            .AddSingleton<Recorder<Paid>>().AddFloodConsumer<Recorder<Paid>, Paid>("events", "orders")
-            .AddSingleton<Recorder<Shipped>>().AddFloodConsumer<Recorder<Shipped>, Shipped>("events", "orders")
+        var service = await Build(Once(call => call.SaveAsync()), services => services.AddFloodInbox()
+            .AddFloodConsumer<EmptyStep<Paid>, Paid>("events", "orders")
+            .AddFloodConsumer<EmptyStep<Shipped>, Shipped>("events", "orders")
             .AddFloodConsumer<Worker, string>("jobs", "orders")
             .AddFloodConsumer<Recorder<string>, string>("jobs", "plain")).StartAsync();
         await service.Flood.Topic<Paid>("events").PublishAsync(new Paid(1));
@@ -68,18 +53,19 @@ public sealed class InboxRegistrationTests : InboxTest
     [Fact]
     public async Task Filter_prepares_the_scope_before_the_context_is_created()
     {
-        var service = await Build(call => call.Add($"{call.Db.Database.GetCommandTimeout()}"), services => services
-            .AddFloodInbox<WorkDb>().AddFloodConsumer<Worker, string>("jobs", "work").AddScoped<Tenant>()
+        var handler = Once(call => call.SaveAsync($"{call.Db.Database.GetCommandTimeout()}"));
+        var service = await Build(handler, services => services
+            .AddFloodInbox().AddFloodConsumer<Worker, string>("jobs", "work").AddScoped<Tenant>()
             .AddScoped(scope =>
             {
                 var db = Open();
                 db.Database.SetCommandTimeout(scope.GetRequiredService<Tenant>().Id);
                 return db;
             })
-            .AddScoped<IFloodHandlerFilter>(scope => new Filter(handler =>
+            .AddScoped<IFloodHandlerFilter>(scope => new Filter(next =>
             {
                 scope.GetRequiredService<Tenant>().Id = 77;
-                return handler();
+                return next();
             }))).StartAsync();
         await service.RunAsync("a");
         await ExpectAsync(receipts: 1, "77");
@@ -97,6 +83,7 @@ public sealed class InboxRegistrationTests : InboxTest
                 await call.Add($"added {calls}");
                 await call.Outbox.PublishAsync("notes", $"note {calls}");
                 if (calls == 1) throw new FormatException();
+                await call.Db.SaveChangesAsync();
             },
             async (db, handler) =>
             {
@@ -112,19 +99,23 @@ public sealed class InboxRegistrationTests : InboxTest
     [Fact]
     public async Task Filter_with_a_transaction_of_its_own_gets_the_remedy()
     {
-        var service = await StartFilteredAsync(call => call.Add(), async (db, handler) =>
+        var service = await StartFilteredAsync(call => call.SaveAsync(), async (db, handler) =>
         {
             await db.Database.BeginTransactionAsync();
             await handler();
         });
         await service.RunAsync("a");
-        AssertContains("Remove that transaction", service.Failures.Of("a").Message);
+        AssertContains("End that transaction", service.Failures.Of("a").Message);
     }
 
     [Fact]
     public async Task Commit_wakes_the_relay()
     {
-        var service = await StartAsync(call => call.Outbox.PublishAsync("notes", "note"));
+        var service = await StartAsync(async call =>
+        {
+            await call.Outbox.PublishAsync("notes", "note");
+            await call.Db.SaveChangesAsync();
+        });
         var sender = service.Services.GetRequiredService<OutboxService<WorkDb>>().Waker;
         await Eventually.Holds(() => sender.RelayName is not null, "the outbox has its task");
         var listener = new RelayWaker { RelayName = "listener" };
@@ -141,7 +132,7 @@ public sealed class InboxRegistrationTests : InboxTest
         await using var db = Open();
         await db.Database.ExecuteSqlRawAsync(
             "CREATE TRIGGER skip BEFORE INSERT ON FloodInbox BEGIN SELECT RAISE(IGNORE); END");
-        var service = await StartAsync(call => call.Add());
+        var service = await StartAsync(call => call.SaveAsync());
         await service.RunAsync("a");
         AssertContains("has not inserted a receipt", service.Failures.Of("a").Message);
     }
@@ -184,13 +175,14 @@ public sealed class InboxRegistrationTests : InboxTest
         var clock = new FakeTimeProvider();
         var (start, calls) = (clock.GetUtcNow(), 0);
         var service = await Build(
-            async call =>
+            Once(async call =>
             {
                 await call.Add();
                 if (++calls == 1) throw new RetryAfterException(TimeSpan.FromDays(1)) { CountsAsAttempt = false };
                 if (calls == 2) await call.Outbox.ScheduleAsync("jobs", "a", start.AddDays(2), new() { Id = "id" });
-            },
-            services => services.AddSingleton<TimeProvider>(clock).AddFloodInbox<WorkDb>().AddFloodOutbox<WorkDb>()
+                await call.Db.SaveChangesAsync();
+            }),
+            services => services.AddSingleton<TimeProvider>(clock).AddFloodInbox().AddFloodOutbox<WorkDb>()
                 .AddFloodConsumer<Worker, string>("jobs", "work"),
             "Store:KeepUnhandled=50d").StartAsync();
         await service.Flood.Topic<string>("jobs").ScheduleAsync("a", start, new() { Id = "id" });
@@ -205,20 +197,20 @@ public sealed class InboxRegistrationTests : InboxTest
     }
 
     [Fact]
-    public void Key_of_a_receipt_is_that_of_earlier_releases() => Assert.Equal(
+    public void Key_of_a_receipt_never_changes() => Assert.Equal(
         Guid.Parse("2bde4591213d059e88a80cf20bea07d2"), FloodInboxReceipt.KeyOf("work", new(1, 2), "jobs", "key"));
 
     private static FloodInboxOptions Mapping(string name, string consumer) =>
         new() { ConsumerNames = new Dictionary<string, string> { [name] = consumer } };
 
     private Task<Service> StartDurableAsync(string setting) => Build(
-        call => call.Add(),
-        services => services.AddFloodInbox<WorkDb>()
+        Once(call => call.SaveAsync()),
+        services => services.AddFloodInbox()
             .AddFloodSubscriber<Worker, string>("jobs", new() { DurableName = "work" }),
         setting).StartAsync();
 
     private Task<Service> StartFilteredAsync(Func<Call, Task> work, Func<WorkDb, Func<Task>, Task> filter) =>
-        Build(work, services => services.AddFloodInbox<WorkDb>().AddFloodOutbox<WorkDb>()
+        Build(Once(work), services => services.AddFloodInbox().AddFloodOutbox<WorkDb>()
             .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)
             .AddFloodSubscriber<Recorder<string>, string>("notes")
             .AddScoped<IFloodHandlerFilter>(
@@ -240,5 +232,8 @@ public sealed class InboxRegistrationTests : InboxTest
         public Task RunAsync(SingletonContext context) => Task.Delay(Timeout.Infinite, context.Cancellation);
     }
 
-    private sealed class PlainDb(DbContextOptions options) : DbContext(options);
+    private sealed class EmptyStep<T>(WorkDb db, IFloodInbox inbox) : IFloodHandler<T>
+    {
+        public Task HandleAsync(MessageContext<T> context) => inbox.RunOnceAsync(db, () => Task.CompletedTask);
+    }
 }

@@ -57,6 +57,7 @@ public abstract class InboxServerTests : InboxTests
                 else
                     await call.Db.Stocks.Where(one => one.Id == 1)
                         .ExecuteUpdateAsync(update => update.SetProperty(one => one.Count, stock.Count - 1));
+                await call.Db.SaveChangesAsync();
             },
             new());
         await service.RunAsync("0", "1");
@@ -69,14 +70,18 @@ public abstract class InboxServerTests : InboxTests
     {
         await InsertReceiptsAsync(600, DateTimeOffset.UtcNow.AddDays(-1));
         var batch = new OpenBatch();
-        var service = await Build(call => call.Add(), services => services.AddFloodInbox<WorkDb>()
+        var service = await Build(Once(call => call.SaveAsync()), services => services.AddFloodInbox(Patient)
             .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)
             .AddDbContext<WorkDb>(options => Use(options).AddInterceptors(batch))).StartAsync();
+        await service.AppendAsync("cleans");
         await batch.HasDeleted.Task.WaitAsync(Eventually.DefaultTimeout);
-        await service.RunAsync("a", "b");
-        await ExpectAsync(receipts: 602, "a", "b");
+        await service.AppendAsync("a", "b");
+        await Eventually.HoldsAsync(async () => (await ReceiptsAsync()).Count >= 603, "both handlers commit");
+        await ExpectAsync(receipts: 603, "cleans", "a", "b");
         batch.MayCommit.SetResult();
-        await Eventually.HoldsAsync(async () => (await ReceiptsAsync()).Count == 2, "the clean-up ends");
+        await service.WhenIdleAsync();
+        await service.RunAsync("continues");
+        await ExpectAsync(receipts: 4, "cleans", "a", "b", "continues");
     }
 
     /// <summary>After the deadlock, MariaDB would commit each further statement by itself.</summary>
@@ -98,6 +103,7 @@ public abstract class InboxServerTests : InboxTests
                     await Record.ExceptionAsync(() => LockAsync(call.Db, 3 - self));
                 }
                 if (!isRaw) await Record.ExceptionAsync(() => call.SaveAsync($"{self} after"));
+                await call.Db.SaveChangesAsync();
             },
             new());
         await service.RunAsync("1", "2");
@@ -194,7 +200,7 @@ public sealed class MariaDbInboxTests(MariaDb server) : InboxServerTests
             committed.SetResult();
             await release.Task;
         });
-        var successor = await StartAsync(call => call.Add(), new());
+        var successor = await StartAsync(call => call.SaveAsync(), new());
         try
         {
             await hung.AppendAsync("a");

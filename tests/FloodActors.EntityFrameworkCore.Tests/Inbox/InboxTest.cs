@@ -13,9 +13,10 @@ public abstract class InboxTest : InFolder, IAsyncLifetime
 {
     protected static readonly ConsumerOptions<string> OneAttempt = new() { MaxAttempts = 1, PauseAfterFailures = null };
 
-    private readonly List<Service> _services = [];
+    /// <summary>Lets a step, and the clean-up after it, wait for as long as the test does.</summary>
+    protected static readonly FloodInboxOptions Patient = new() { LockTimeout = Eventually.DefaultTimeout };
 
-    protected LogLevel MinLogLevel { get; set; } = LogLevel.Warning;
+    private readonly List<Service> _services = [];
 
     public virtual async Task InitializeAsync()
     {
@@ -26,6 +27,9 @@ public abstract class InboxTest : InFolder, IAsyncLifetime
     public async Task DisposeAsync() => await Task.WhenAll(_services.Select(one => one.DisposeAsync().AsTask()));
 
     protected static TaskCompletionSource Signal() => new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+    /// <summary>Returns a handler that passes all of its work to one call of <c>RunOnceAsync</c>.</summary>
+    protected static Func<Call, Task> Once(Func<Call, Task> work) => call => call.OnceAsync(() => work(call));
 
     protected static void AssertContains(string part, string? text) =>
         Assert.Contains(part, text, StringComparison.Ordinal);
@@ -51,17 +55,20 @@ public abstract class InboxTest : InFolder, IAsyncLifetime
         Assert.Equal(receipts, await db.Receipts.CountAsync());
     }
 
-    /// <summary>Starts an instance with an inbox, an outbox, and the group <c>work</c> of <c>jobs</c>.</summary>
+    /// <summary>
+    /// Starts an instance with an inbox, an outbox, and the group <c>work</c> of <c>jobs</c>, whose handler runs the
+    /// work <see cref="Once"/>.
+    /// </summary>
     protected Task<Service> StartAsync(
         Func<Call, Task> work, ConsumerOptions<string>? options = null, FloodInboxOptions? inbox = null) =>
-        Build(work, services => services.AddFloodInbox<WorkDb>(inbox).AddFloodOutbox<WorkDb>()
+        Build(Once(work), services => services.AddFloodInbox(inbox).AddFloodOutbox<WorkDb>()
             .AddFloodSubscriber<Recorder<string>, string>("notes")
             .AddFloodConsumer<Worker, string>("jobs", "work", options ?? OneAttempt)).StartAsync();
 
     /// <summary>Builds an instance without an inbox or a handler. A setting has the form <c>Key=Value</c>.</summary>
     protected Service Build(Func<Call, Task> work, Action<IServiceCollection> configure, params string[] settings)
     {
-        var (log, transactions) = (new LogCollector { MinLevel = MinLogLevel }, new TransactionFaults());
+        var (log, transactions) = (new LogCollector { MinLevel = LogLevel.Warning }, new TransactionFaults());
         var builder = TestHostBuilder.Create(log);
         builder.ConfigureContainer(new DefaultServiceProviderFactory(
             new ServiceProviderOptions { ValidateScopes = true, ValidateOnBuild = true }));

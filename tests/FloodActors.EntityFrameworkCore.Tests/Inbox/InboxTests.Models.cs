@@ -30,9 +30,12 @@ public partial class InboxTests
         await Eventually.HoldsAsync(async () => await consumers.ToListAsync() is ["work"], "the clean-up has run");
         Assert.Empty(instances.SelectMany(instance => instance.Log.Warnings));
 
-        Service Create() => Build(call => call.Add(), services => services.AddFloodInbox<TContext>()
-            .AddDbContextPool<TContext>(options => Use(options))
-            .AddFloodConsumer<Recorder<string>, string>("jobs", "work"));
+        Service Create() => Build(
+            call => call.Inbox.RunOnceAsync(
+                call.Scope.GetRequiredService<TContext>(),
+                () => call.Scope.GetRequiredService<Recorder<string>>().HandleAsync(call.Context)),
+            services => services.AddFloodInbox().AddDbContextPool<TContext>(options => Use(options))
+                .AddFloodConsumer<Worker, string>("jobs", "work").AddFloodSubscriber<Recorder<string>, string>("notes"));
     }
 
     private class CustomDb(DbContextOptions options) : DbContext(options)

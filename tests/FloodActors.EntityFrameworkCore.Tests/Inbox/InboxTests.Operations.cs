@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Data.Common;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 
@@ -9,7 +8,7 @@ public partial class InboxTests
 {
     /// <summary>The variable <c>FLOOD_EXPIRED_RECEIPTS</c> raises the number of receipts.</summary>
     [Fact]
-    public async Task Clean_up_deletes_only_expired_receipts_and_neither_blocks_nor_awaits_a_handler()
+    public async Task Clean_up_deletes_only_expired_receipts_and_awaits_no_other_handler()
     {
         var count = int.Parse(Environment.GetEnvironmentVariable("FLOOD_EXPIRED_RECEIPTS") ?? "1200", null);
         var batches = (count + 499) / 500;
@@ -18,36 +17,37 @@ public partial class InboxTests
         await InsertReceiptsAsync(1, DateTimeOffset.UtcNow.AddDays(1));
         var (holding, release) = (Signal(), Signal());
         var deletes = new DeleteGate();
+        deletes.Open.SetResult();
+        string[] steps = [.. Enumerable.Range(0, batches).Select(number => $"{number}")];
         var service = await Build(
             async call =>
             {
-                await call.SaveAsync();
-                if (call.Value != "held") return;
-                holding.SetResult();
-                await release.Task;
+                if (call.Value == "held")
+                    await call.OnceAsync(async () =>
+                    {
+                        await call.SaveAsync();
+                        holding.SetResult();
+                        await release.Task;
+                    });
+                else foreach (var step in steps) await call.StepAsync(step);
             },
-            services => services.AddFloodInbox<WorkDb>(new() { Retention = TimeSpan.FromHours(1) })
+            services => services.AddFloodInbox(Patient with { Retention = TimeSpan.FromHours(1) })
                 .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)
                 .AddFloodSubscriber<Recorder<string>, string>("notes")
                 .AddDbContext<WorkDb>(options => Use(options).AddInterceptors(deletes))).StartAsync();
         await using var db = Open();
         // SQLite has one writer, so there a batch and a handler can only take turns.
         if (WaitersSql is null) release.SetResult();
-        else
-        {
-            await service.AppendAsync("held");
-            await holding.Task.WaitAsync(Eventually.DefaultTimeout);
-        }
-        deletes.Open.SetResult();
-        await service.AppendAsync("held", "a", "b");
-        await Eventually.HoldsAsync(async () => await db.Effects.CountAsync() >= 2, "other messages are handled");
+        await service.AppendAsync("held");
+        await (WaitersSql is null ? service.WhenIdleAsync() : holding.Task.WaitAsync(Eventually.DefaultTimeout));
+        await service.AppendAsync("steps");
         while (deletes.Count is var begun && begun < batches)
             await Eventually.Holds(() => deletes.Count > begun, "the next batch begins");
         await Eventually.HoldsAsync(
             async () => await db.Receipts.CountAsync(row => row.Consumer == "other") == 1, "the last batch is deleted");
         release.TrySetResult();
         await service.WhenIdleAsync();
-        await ExpectAsync(receipts: 4, "held", "a", "b");
+        await ExpectAsync(receipts: 2 + batches, ["held", .. steps]);
         Assert.Equal(batches, deletes.Count);
         Assert.Empty(service.Log.Warnings);
     }
@@ -58,37 +58,38 @@ public partial class InboxTests
     {
         await InsertReceiptsAsync(600, DateTimeOffset.UtcNow.AddDays(-1));
         var deletes = new DeleteGate();
-        await Build(call => call.Add(), services => services.AddFloodInbox<WorkDb>()
-            .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)
-            .AddDbContext<WorkDb>(options => Use(options).AddInterceptors(deletes))).StartAsync();
+        var service = await Build(
+            async call =>
+            {
+                await call.StepAsync("first");
+                await call.StepAsync("second");
+            },
+            services => services.AddFloodInbox(Patient).AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)
+                .AddDbContext<WorkDb>(options => Use(options).AddInterceptors(deletes))).StartAsync();
+        await service.AppendAsync("a");
         await deletes.Reached.Task.WaitAsync(Eventually.DefaultTimeout);
         await InsertReceiptsAsync(1, DateTimeOffset.UnixEpoch);
         deletes.Open.SetResult();
-        List<FloodInboxReceipt> left = [];
-        await Eventually.HoldsAsync(async () => (left = await ReceiptsAsync()).Count <= 1, "both batches are deleted");
-        Assert.Equal(0, Assert.Single(left).ExpiresAtUnixMs);
+        await service.WhenIdleAsync();
+        Assert.Equal(0, Assert.Single(await ReceiptsAsync(), receipt => receipt.Consumer == "other").ExpiresAtUnixMs);
     }
 
     [Fact]
     [Trait("Tier", "Integration")]
-    public async Task Outage_fails_the_attempts_and_makes_the_clean_up_back_off_with_one_warning()
+    public async Task Outage_fails_the_attempts_and_the_first_step_after_it_cleans_up()
     {
         await InsertReceiptsAsync(1, DateTimeOffset.UnixEpoch);
         var outage = new Outage();
-        var service = await Build(call => call.Add(), services => services.AddFloodInbox<WorkDb>()
+        var service = await Build(Once(call => call.SaveAsync()), services => services.AddFloodInbox()
             .AddFloodConsumer<Worker, string>("jobs", "work", new() { MaxAttempts = null })
             .AddDbContext<WorkDb>(options => Use(options).AddInterceptors(outage))).StartAsync();
-        await Eventually.Holds(() => outage.Refusals.Count >= 2, "the clean-up retries");
-        // A loaded machine can only lengthen the pause.
-        Assert.True(outage.Refusals[1] - outage.Refusals[0] >= 500);
         await service.AppendAsync("a");
         await Eventually.Holds(() => !service.Failures.Failures.IsEmpty, "an attempt fails");
         Assert.IsType<TimeoutException>(service.Failures.Of("a"));
         outage.IsOver = true;
         await service.WhenIdleAsync();
-        await Eventually.HoldsAsync(async () => (await ReceiptsAsync()).Count == 1, "the clean-up recovers");
         await ExpectAsync(receipts: 1, "a");
-        Assert.Single(service.Log.With("cannot delete expired receipts"));
+        Assert.Empty(service.Log.With("cannot delete expired receipts"));
     }
 
     [Fact]
@@ -141,7 +142,7 @@ public partial class InboxTests
         db.AddRange(backup);
         await db.SaveChangesAsync();
 
-        service = await Build(call => call.Add(), Register, MemberSettings("node")).StartAsync();
+        service = await Build(Once(call => call.SaveAsync()), Register, MemberSettings("node")).StartAsync();
         await service.WhenIdleAsync();
         await ExpectAsync(receipts: 2, "before the inbox", "kept", "lost");
         Assert.Equal(1, service.Duplicates());
@@ -149,7 +150,7 @@ public partial class InboxTests
         void Register(IServiceCollection services)
         {
             services.AddFloodConsumer<Worker, string>("jobs", "work-2", new() { StartFrom = beforeBackup });
-            services.AddFloodInbox<WorkDb>(new()
+            services.AddFloodInbox(new()
             {
                 ConsumerNames = new Dictionary<string, string> { ["work-2"] = "work" },
             });
@@ -163,8 +164,8 @@ public partial class InboxTests
     ];
 
     private Task<Service> StartMemberAsync(string name, bool hasInbox, params string[] settings) => Build(
-        call => call.SaveAsync(),
-        services => (hasInbox ? services.AddFloodInbox<WorkDb>() : services)
+        hasInbox ? Once(call => call.SaveAsync()) : call => call.SaveAsync(),
+        services => (hasInbox ? services.AddFloodInbox() : services)
             .AddFloodConsumer<Worker, string>("jobs", "work"),
         [.. MemberSettings(name), .. settings]).StartAsync();
 
@@ -204,20 +205,11 @@ public partial class InboxTests
 
     private sealed class Outage : DbConnectionInterceptor
     {
-        private readonly ConcurrentQueue<long> _refusals = [];
-
         public bool IsOver { get; set; }
-
-        /// <summary>The times of the refused connections, in milliseconds.</summary>
-        public List<long> Refusals => [.. _refusals];
 
         public override ValueTask<InterceptionResult> ConnectionOpeningAsync(
             DbConnection connection, ConnectionEventData eventData, InterceptionResult result,
-            CancellationToken cancellationToken = default)
-        {
-            if (IsOver) return new(result);
-            _refusals.Enqueue(Environment.TickCount64);
-            throw new TimeoutException("The database does not answer.");
-        }
+            CancellationToken cancellationToken = default) =>
+            IsOver ? new(result) : throw new TimeoutException("The database does not answer.");
     }
 }

@@ -11,8 +11,8 @@ public partial class InboxTests
     {
         var outage = new QueryOutage { IsOn = searchFails };
         var service = await Build(
-            _ => throw new FormatException(),
-            services => services.AddFloodInbox<WorkDb>().AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)
+            Once(_ => throw new FormatException()),
+            services => services.AddFloodInbox().AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)
                 .AddDbContext<WorkDb>(options => Use(options).AddInterceptors(outage))).StartAsync();
         await service.RunAsync("a");
         Assert.IsType<FormatException>(service.Failures.Of("a"));

@@ -3,7 +3,7 @@ using Microsoft.EntityFrameworkCore.Diagnostics;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Inbox;
 
-/// <content>Tasks that a handler starts and does not await.</content>
+/// <content>Tasks that the work of a step starts and does not await.</content>
 public partial class InboxTests
 {
     /// <summary>A filter or a scoped service may await a task that the handler has started.</summary>
@@ -32,12 +32,12 @@ public partial class InboxTests
     {
         var (mayStart, saved) = (Signal(), Task.CompletedTask);
         var service = await Build(
-            call =>
+            Once(call =>
             {
                 saved = SaveLaterAsync(call.Scope.GetRequiredService<IServiceScopeFactory>(), call.Db);
                 throw new FormatException();
-            },
-            services => services.AddFloodInbox<WorkDb>()
+            }),
+            services => services.AddFloodInbox()
                 .AddDbContextPool<WorkDb>(options => Use(options).AddInterceptors(new SlowQuery()))
                 .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)).StartAsync();
         await service.RunAsync("a");
@@ -70,7 +70,7 @@ public partial class InboxTests
     {
         var filter = new LingeringFilter();
         var service = await Build(
-            call =>
+            Once(call =>
             {
                 filter.Work = Record.ExceptionAsync(async () =>
                 {
@@ -79,8 +79,8 @@ public partial class InboxTests
                     await (saves ? call.SaveAsync() : call.Db.Stocks.ExecuteDeleteAsync());
                 });
                 return fails ? throw new FormatException() : Task.CompletedTask;
-            },
-            services => services.AddFloodInbox<WorkDb>().AddSingleton<IFloodHandlerFilter>(filter)
+            }),
+            services => services.AddFloodInbox().AddSingleton<IFloodHandlerFilter>(filter)
                 .AddDbContext<WorkDb>(options => Use(options).AddInterceptors(new SlowQuery()))
                 .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)).StartAsync();
         await service.RunAsync("a");

@@ -22,17 +22,16 @@ public partial class InboxTests : InboxTest
             await instance.Flood.Topic<string>("other").AppendAsync("b");
             await instance.RunAsync("a");
         }
-        // The plain subscriber has no inbox, and does not save.
         await ExpectAsync(receipts: 6, "a", "a", "a", "a", "a", "b");
         Assert.Equal([0, 2], instances.Select(instance => instance.Duplicates("billing")));
         Assert.Equal([0, 1], instances.Select(instance => instance.Duplicates("audit")));
         Assert.All(instances, instance => Assert.Equal(["a"], instance.Notes));
         Assert.Empty(instances.SelectMany(instance => instance.Log.Warnings));
 
-        Service Create() => Build(call => call.Add(), services =>
+        Service Create() => Build(Once(call => call.SaveAsync()), services =>
         {
             foreach (var group in groups) services.AddFloodConsumer<Worker, string>("jobs", group);
-            services.AddFloodInbox<WorkDb>().AddFloodConsumer<Worker, string>("other", "billing")
+            services.AddFloodInbox().AddFloodConsumer<Worker, string>("other", "billing")
                 .AddFloodSubscriber<Worker, string>("jobs", new() { DurableName = "audit" })
                 .AddFloodSubscriber<Recorder<string>, string>("jobs");
         });
@@ -46,7 +45,6 @@ public partial class InboxTests : InboxTest
         bool holderCommits, IsolationLevel level)
     {
         var (holding, release) = (Signal(), Signal());
-        var patient = new FloodInboxOptions { LockTimeout = Eventually.DefaultTimeout };
         var members = await Task.WhenAll(
             StartAsync(async call =>
             {
@@ -55,8 +53,8 @@ public partial class InboxTests : InboxTest
                 await release.Task;
                 if (!holderCommits) throw new DeadLetterException("The holder fails.");
             }),
-            StartAsync(call => call.Add("waiter"), inbox: patient),
-            StartAsync(call => call.Add("waiter"), inbox: patient));
+            StartAsync(call => call.SaveAsync("waiter"), inbox: Patient),
+            StartAsync(call => call.SaveAsync("waiter"), inbox: Patient));
         var waiters = members[1..];
         await Task.WhenAll(members.Select(member => member.WhenIdleAsync()));
         await members[0].AppendAsync("a");
@@ -90,16 +88,16 @@ public partial class InboxTests : InboxTest
             ConsumerNames = new Dictionary<string, string> { ["renamed"] = "work" },
         };
         var service = await Build(
-            async call =>
+            Once(async call =>
             {
                 if (Interlocked.Increment(ref calls) == 1)
                 {
                     await release.Task;
                     throw new DeadLetterException("The holder fails.");
                 }
-                await call.Add();
-            },
-            services => services.AddFloodInbox<WorkDb>(options)
+                await call.SaveAsync();
+            }),
+            services => services.AddFloodInbox(options)
                 .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)
                 .AddFloodConsumer<Worker, string>("jobs", "renamed", OneAttempt)).StartAsync();
         await service.AppendAsync("a");
@@ -125,6 +123,7 @@ public partial class InboxTests : InboxTest
                 await call.Add("added");
                 await call.Outbox.PublishAsync("notes", "note");
                 if (call.Context.Attempt == 1) throw new TimeoutException("A transient failure.");
+                await call.Db.SaveChangesAsync();
                 call.Scope.GetRequiredService<TransactionFaults>().LosesNextCommit = true;
             },
             new());
@@ -148,7 +147,7 @@ public partial class InboxTests : InboxTest
             await call.SaveAsync();
             if (call.Value == "good") return;
             var duplicate = call.Db.Add(new Stock { Id = 2 });
-            if (call.Value == "violates") return;
+            if (call.Value == "violates") await call.Db.SaveChangesAsync();
             await Assert.ThrowsAsync<DbUpdateException>(() => call.Db.SaveChangesAsync());
             duplicate.State = EntityState.Detached;
         });
@@ -306,9 +305,10 @@ public partial class InboxTests : InboxTest
             await call.Outbox.PublishAsync("notes", $"saved {call.Value}");
             await call.Db.SaveChangesAsync();
             await call.Outbox.PublishAsync("notes", $"unsaved {call.Value}");
-            if (isMended) return;
-            throw call.Value == "throws" ? new FormatException()
-                : new RetryAfterException(TimeSpan.FromDays(1)) { CountsAsAttempt = false };
+            if (!isMended)
+                throw call.Value == "throws" ? new FormatException()
+                    : new RetryAfterException(TimeSpan.FromDays(1)) { CountsAsAttempt = false };
+            await call.Db.SaveChangesAsync();
         });
         await service.RunAsync("throws", "postpones");
         await service.WaitForDeadLettersAsync(1);
@@ -351,9 +351,9 @@ public partial class InboxTests : InboxTest
     [InlineData(true), InlineData(false)]
     public async Task Ordering_key_or_concurrency_token_keeps_eight_handlers_from_losing_an_update(bool hasKey)
     {
-        var service = await Build(call => call.Add(), services =>
+        var service = await Build(_ => Task.CompletedTask, services =>
         {
-            services.AddFloodInbox<WorkDb>();
+            services.AddFloodInbox();
             if (hasKey)
                 services.AddFloodConsumer<TakeStock, Sale>(
                     "sales", "stock", new() { OrderingKey = sale => $"{sale.ProductId}" });
@@ -370,12 +370,13 @@ public partial class InboxTests : InboxTest
 
     private sealed record Sale(int ProductId);
 
-    private sealed class TakeStock(WorkDb db) : IFloodHandler<Sale>
+    private sealed class TakeStock(WorkDb db, IFloodInbox inbox) : IFloodHandler<Sale>
     {
-        public async Task HandleAsync(MessageContext<Sale> context)
+        public Task HandleAsync(MessageContext<Sale> context) => inbox.RunOnceAsync(db, async () =>
         {
             var stock = await db.Stocks.SingleAsync(one => one.Id == context.Value.ProductId, context.Cancellation);
             stock.Count--;
-        }
+            await db.SaveChangesAsync();
+        });
     }
 }

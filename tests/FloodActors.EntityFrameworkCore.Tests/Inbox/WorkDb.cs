@@ -43,6 +43,13 @@ public sealed record Call(MessageContext<string> Context, WorkDb Db, IServicePro
 
     public IFloodOutbox Outbox => Scope.GetRequiredService<IFloodOutbox>();
 
+    public IFloodInbox Inbox => Scope.GetRequiredService<IFloodInbox>();
+
+    public Task<bool> OnceAsync(Func<Task> work) => Inbox.RunOnceAsync(Db, work);
+
+    /// <summary>Saves an effect with the step's name, in that step.</summary>
+    public Task<bool> StepAsync(string step) => Inbox.RunOnceAsync(Db, step, () => SaveAsync(step));
+
     /// <summary>Adds an effect without saving it.</summary>
     public Task Add(string? text = null)
     {

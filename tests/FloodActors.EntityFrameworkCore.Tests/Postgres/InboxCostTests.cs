@@ -30,13 +30,18 @@ public sealed class InboxCostTests(PostgresFixture postgres) : InFolder, IClassF
             .AddDbContext<OrdersDb>(options => options.UseNpgsql(connection))
             .AddSingleton(statements).AddScoped<IFloodHandlerFilter, StatementRecorder>()
             .AddFloodConsumer<OrderWriter, Order>("orders", "billing");
-        if (hasInbox) builder.Services.AddFloodInbox<OrdersDb>();
+        if (hasInbox) builder.Services.AddFloodInbox();
         using var host = builder.Build();
         await using (var scope = host.Services.CreateAsyncScope())
             await scope.ServiceProvider.GetRequiredService<OrdersDb>().Database.EnsureCreatedAsync();
         await host.StartAsync();
-        await host.Services.GetRequiredService<IFloodPublisher>().PublishAsync("orders", new Order(1));
-        await host.Services.WhenFloodIdleAsync(Eventually.DefaultTimeout);
+        // Record only the second message, because the first step of each minute also looks for expired receipts.
+        foreach (var id in new[] { 1, 2 })
+        {
+            statements.Clear();
+            await host.Services.GetRequiredService<IFloodPublisher>().PublishAsync("orders", new Order(id));
+            await host.Services.WhenFloodIdleAsync(Eventually.DefaultTimeout);
+        }
         await host.StopAsync();
         return [.. statements];
     }
@@ -48,15 +53,24 @@ public sealed class InboxCostTests(PostgresFixture postgres) : InFolder, IClassF
         protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddFloodInbox();
     }
 
-    private sealed class OrderWriter(OrdersDb db) : IFloodHandler<Order>
+    private sealed class OrderWriter(OrdersDb db, IFloodInbox? inbox = null) : IFloodHandler<Order>
     {
         public async Task HandleAsync(MessageContext<Order> context)
         {
-            await using var own = db.Database.CurrentTransaction is null
-                ? await db.Database.BeginTransactionAsync() : null;
-            db.Orders.Add(context.Value);
-            await db.SaveChangesAsync();
-            if (own is not null) await own.CommitAsync();
+            if (inbox is not null)
+            {
+                await inbox.RunOnceAsync(db, () => SaveAsync(context.Value));
+                return;
+            }
+            await using var own = await db.Database.BeginTransactionAsync();
+            await SaveAsync(context.Value);
+            await own.CommitAsync();
+        }
+
+        private Task<int> SaveAsync(Order order)
+        {
+            db.Orders.Add(order);
+            return db.SaveChangesAsync();
         }
     }
 

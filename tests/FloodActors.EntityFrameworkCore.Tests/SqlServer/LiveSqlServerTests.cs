@@ -15,10 +15,10 @@ public sealed class SqlServerStepTests(SqlServerFixture server) : StepServerTest
     public Task Queries_of_the_inbox_and_the_outbox_see_no_uncommitted_row_on_a_connection_that_allows_it() =>
         ExpectNoDirtyReadAsync("SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED");
 
-    [Theory, InlineData(true), InlineData(false)]
-    public async Task Caught_unique_key_fails_the_attempt_with_multiple_active_result_sets(bool isWrapped)
+    [Fact]
+    public async Task Caught_unique_key_fails_the_attempt_with_multiple_active_result_sets()
     {
-        var service = await StartEitherAsync(isWrapped, CatchUniqueKeyAsync, configure: services =>
+        var service = await StartStepsAsync(Once(CatchUniqueKeyAsync), configure: services =>
             services.AddDbContext<WorkDb>(options => Use(options, "work", "MultipleActiveResultSets=true")));
         await service.RunAsync("a");
         AssertContains("remove MultipleActiveResultSets", service.Failures.Of("a").Message);

@@ -30,13 +30,10 @@ internal sealed class ScopedInbox : IFloodInbox
         ArgumentNullException.ThrowIfNull(context);
         ArgumentNullException.ThrowIfNull(work);
         if (Steps is { } steps) return steps.RunAsync(context, step, work, isolationLevel);
-        throw new InvalidOperationException(TransactionGuard.Current is not null
-            ? "RunOnceAsync was called inside an inbox's transaction. Steps cannot be nested. If the superseded "
-                + "AddFloodInbox<TContext> wraps this handler, remove that registration, or leave the handler out of "
-                + "its AppliesTo."
-            : "RunOnceAsync was called outside a handler or its scope, so it has no message to record. Inject "
-                + "IFloodInbox into the handler class of a group, a recurring job or a subscription with a "
-                + "DurableName, and call it before the handler returns. Pass that instance to code in other scopes. A "
-                + "named flood needs its own AddFloodInbox(flood: name).");
+        throw new InvalidOperationException(
+            "RunOnceAsync was called outside a handler or its scope, so it has no message to record. Inject "
+            + "IFloodInbox into the handler class of a group, a recurring job or a subscription with a DurableName, "
+            + "and call it before the handler returns. Pass that instance to code in other scopes. A named flood needs "
+            + "its own AddFloodInbox(flood: name).");
     }
 }

@@ -18,7 +18,7 @@ namespace FloodActors.EntityFrameworkCore;
 /// </remarks>
 internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleaner, InboxDelivery delivery)
 {
-    private const string OptOut = "move that code out of the work of RunOnceAsync";
+    private static readonly TimeSpan PostponementDelay = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
     private readonly Dictionary<DbContextId, Task> _runningSteps = [];
@@ -48,12 +48,9 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         try
         {
             ThrowIfNotReady(context);
-            var work = new InboxWork(context, run, () => RequireSavedAsync(context), OptOut)
-            {
-                Step = step, IsolationLevel = isolationLevel,
-            };
+            var work = new InboxWork(context, step, isolationLevel, run, () => RequireSaved(context));
             var (outcome, receipt) = await RunStepAsync(work, lease).ConfigureAwait(false);
-            if (receipt is null) throw Refuse(InboxRunner.CreatePostponement());
+            if (receipt is null) throw Refuse(CreatePostponement());
             ThrowIfRepeated(receipt, step);
             await cleaner.DeleteBatchIfDueAsync(context, delivery.Cancellation).ConfigureAwait(false);
             return outcome == InboxOutcome.Committed;
@@ -91,6 +88,13 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         if (_isUsed && job?.IsJobCancelled != true) delivery.Cancellation.ThrowIfCancellationRequested();
         if (Volatile.Read(ref _refusal) is { } refusal) ExceptionDispatchInfo.Throw(refusal);
     }
+
+    /// <summary>
+    /// Creates the exception that postpones a message because another open transaction has inserted its receipt. That
+    /// transaction may still commit or roll back, so this try does not count towards the message's limit of attempts.
+    /// </summary>
+    private static RetryAfterException CreatePostponement() =>
+        new(PostponementDelay, "Another transaction holds the message's receipt.") { CountsAsAttempt = false };
 
     private static bool HasChanges(DbContext context)
     {
@@ -144,11 +148,14 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
                 + "for example with Entry(entity).ReloadAsync().");
     }
 
-    private Task RequireSavedAsync(DbContext context) => !HasChanges(context) ? Task.CompletedTask
-        : throw Refuse(
-            $"The work of RunOnceAsync has left unsaved changes to {DescribeChanges(context)} in "
-            + $"{context.GetType().Name}, so the step was rolled back. Before the work returns, save them with "
-            + "SaveChangesAsync, or discard them, for example with Entry(entity).ReloadAsync().");
+    private void RequireSaved(DbContext context)
+    {
+        if (HasChanges(context))
+            throw Refuse(
+                $"The work of RunOnceAsync has left unsaved changes to {DescribeChanges(context)} in "
+                + $"{context.GetType().Name}, so the step was rolled back. Before the work returns, save them with "
+                + "SaveChangesAsync, or discard them, for example with Entry(entity).ReloadAsync().");
+    }
 
     /// <summary>
     /// Throws if this handler call has already run a step with the same name in the same inbox table. The second step

@@ -20,18 +20,20 @@ internal sealed class StepInbox : IHandlerInbox
     public StepInbox(IServiceProvider root, string floodName, FloodInboxOptions options)
     {
         _floodName = floodName;
-        _runner = new InboxRunner(root, floodName, options, new SqliteWriterQueue(isPerDatabase: true));
+        _runner = new InboxRunner(root, floodName, options);
         _cleaner = new StepReceiptCleaner(_runner.Writers, _runner.LockTimeout, TimeProvider.System, _runner.Logger);
         _sharedReceipts = _runner.Coverage.Names.ToDictionary(name => name, _runner.Coverage.FindSharedReceipts);
     }
 
-    public bool WrapsHandlers => false;
-
-    public Task CheckAsync() => _runner.Coverage.FindProblem() is { } problem
-        ? Task.FromException(new FloodConfigurationException($"{Description} {problem}")) : Task.CompletedTask;
+    public void Check()
+    {
+        if (_runner.Coverage.FindProblem() is { } problem)
+            throw new FloodConfigurationException($"{Description} {problem}");
+    }
 
     public bool Covers(string flood, string name) => flood == _floodName && _sharedReceipts.ContainsKey(name);
 
+    /// <summary>Starts the metrics, and returns the function that stops them.</summary>
     public StopHandler Start()
     {
         _runner.StartMetrics();

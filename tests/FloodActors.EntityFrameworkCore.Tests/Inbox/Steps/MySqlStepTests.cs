@@ -10,13 +10,15 @@ public abstract class MySqlStepTests : StepServerTests
     protected override string ScarceConnections => "Maximum Pool Size=1;Connection Timeout=120";
 
     [Fact]
-    public async Task Wrapped_handler_keeps_the_level_of_the_driver()
+    public async Task Step_with_an_unspecified_level_has_the_level_of_the_driver()
     {
         string? level = null;
-        var service = await StartEitherAsync(isWrapped: true, async call => level = await call.Db.Database
-            .SqlQueryRaw<string>(
+        var service = await StartStepsAsync(call => call.Inbox.RunOnceAsync(
+            call.Db,
+            async () => level = await call.Db.Database.SqlQueryRaw<string>(
                 "SELECT trx_isolation_level AS Value FROM information_schema.innodb_trx "
-                + "WHERE trx_mysql_thread_id = CONNECTION_ID()").SingleAsync());
+                + "WHERE trx_mysql_thread_id = CONNECTION_ID()").SingleAsync(),
+            IsolationLevel.Unspecified));
         await service.RunAsync("a");
         Assert.Equal("REPEATABLE READ", level);
     }
@@ -71,7 +73,7 @@ public abstract class MySqlStepTests : StepServerTests
         var session = new SessionSetup("SET SESSION completion_type = 'CHAIN'");
         foreach (var duplicates in new[] { 0, 1 })
         {
-            var service = await StartEitherAsync(isWrapped: true, call => call.SaveAsync(), configure: services =>
+            var service = await StartStepsAsync(Once(call => call.SaveAsync()), configure: services =>
                 services.AddDbContext<WorkDb>(options => Use(options).AddInterceptors(session)));
             await service.RunAsync("a");
             Assert.Empty(service.Failures.Failures);

@@ -1,9 +1,8 @@
 using System.Transactions;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
 
-/// <summary>Tests which calls the inbox refuses, and how its two registrations combine.</summary>
+/// <summary>Tests which calls the inbox refuses, and which consumer names its receipts have.</summary>
 public sealed class StepRegistrationTests : StepTest
 {
     /// <summary>A handler that catches the error fails too, if the step executor has refused the call.</summary>
@@ -50,6 +49,11 @@ public sealed class StepRegistrationTests : StepTest
                 await using var scope = call.Scope.CreateAsyncScope();
                 await (call with { Scope = scope.ServiceProvider }).StepAsync("step");
             }),
+            ["other scope in a step"] = ("Pass that instance to code in other scopes", Once(async call =>
+            {
+                await using var scope = call.Scope.CreateAsyncScope();
+                await (call with { Scope = scope.ServiceProvider }).StepAsync("step");
+            })),
             ["no table"] = ("modelBuilder.AddFloodInbox()", async call =>
             {
                 await using var db = new DbContext(Use(new DbContextOptionsBuilder()).Options);
@@ -58,7 +62,9 @@ public sealed class StepRegistrationTests : StepTest
             ["empty step"] = ("Parameter 'step'", call => call.StepAsync("")),
         };
         if (catchesAll)
-            cases = cases.ExceptBy(["other context", "other scope", "empty step"], one => one.Key).ToDictionary();
+            cases = cases
+                .ExceptBy(["other context", "other scope", "other scope in a step", "empty step"], one => one.Key)
+                .ToDictionary();
         var service = await StartStepsAsync(call => catchesAll
             ? Record.ExceptionAsync(() => cases[call.Value].Handler(call)) : cases[call.Value].Handler(call));
         await service.RunAsync([.. cases.Keys]);
@@ -235,39 +241,8 @@ public sealed class StepRegistrationTests : StepTest
     }
 
     [Fact]
-    public async Task Handlers_change_over_one_by_one_and_a_wrapped_one_cannot_call()
-    {
-        var service = await StartStepsAsync(call => call.StepAsync(call.Value), configure: services => services
-            .AddFloodInbox<WorkDb>(new() { AppliesTo = ["wrapped"] })
-            .AddFloodConsumer<Worker, string>("old", "wrapped", OneAttempt));
-        await service.Flood.Topic<string>("old").PublishAsync("b");
-        await service.RunAsync("a");
-        AssertContains("leave the handler out of its AppliesTo", service.Failures.Of("b").Message);
-        await ExpectAsync(receipts: 1, "a");
-    }
-
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task Wrapping_inbox_lists_its_handlers_and_warns_of_a_recurring_job_that_is_not_named(bool isNamed)
-    {
-        MinLogLevel = LogLevel.Information;
-        var service = await Build(_ => Task.CompletedTask, services => services
-            .AddFloodInbox<WorkDb>(new() { AppliesTo = isNamed ? ["nightly"] : [] }).AddFloodOutbox<WorkDb>()
-            .AddFloodConsumer<Worker, string>("jobs", "work").AddFloodSubscriber<Worker, string>("plain")
-            .AddFloodRecurringJob<Nightly>("nightly", "@yearly")).StartAsync();
-        AssertContains(
-            isNamed
-                ? "them: Nightly ('nightly'). It neither wraps nor saves for these: Worker ('work'), Worker ('plain')."
-                : "them: Worker ('work'), Nightly ('nightly'). It neither wraps nor saves for these: Worker ('plain').",
-            Assert.Single(service.Log.With("wraps these handlers")));
-        Assert.Equal(
-            isNamed ? 0 : 1,
-            service.Log.Entries.Count(entry => entry.Level == LogLevel.Warning && entry.Text.Contains("'nightly'")));
-    }
-
-    [Fact]
     public async Task Option_that_cannot_take_effect_is_refused()
     {
-        Assert.Throws<ArgumentException>(() => new ServiceCollection().AddFloodInbox(new() { AppliesTo = ["work"] }));
         Assert.Throws<InvalidOperationException>(
             () => new ServiceCollection().AddFloodInbox(new()).AddFloodInbox().AddFloodInbox(new()));
         var error = await Assert.ThrowsAsync<FloodConfigurationException>(() => StartStepsAsync(
@@ -278,7 +253,7 @@ public sealed class StepRegistrationTests : StepTest
     }
 
     [Fact]
-    public void Key_of_a_step_is_that_of_earlier_releases() => Assert.Equal(
+    public void Key_of_a_step_never_changes() => Assert.Equal(
         Guid.Parse("2fbd4ae5744e9a67d123b3faa40b7c50"),
         FloodInboxReceipt.KeyOf("work", new(1, 2), "jobs", "key", "step"));
 
@@ -322,10 +297,5 @@ public sealed class StepRegistrationTests : StepTest
                 ended.SetResult();
             }
         }
-    }
-
-    private sealed class Nightly : IFloodHandler<JobOccurrence>
-    {
-        public Task HandleAsync(MessageContext<JobOccurrence> context) => Task.CompletedTask;
     }
 }

@@ -1,6 +1,6 @@
 namespace FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
 
-/// <summary>Runs instances whose handlers call <see cref="IFloodInbox"/>.</summary>
+/// <summary>Runs instances whose handlers choose their own steps and databases.</summary>
 public abstract class StepTest : InboxTest
 {
     /// <summary>Selects one of the test's databases. Each setting is appended to the connection string.</summary>
@@ -13,7 +13,7 @@ public abstract class StepTest : InboxTest
 
     protected WorkDb Open(string database) => new(Use(new DbContextOptionsBuilder(), database).Options);
 
-    /// <summary>Starts an instance with the plain inbox, and the group <c>work</c> of <c>jobs</c>.</summary>
+    /// <summary>Starts an instance with an inbox, and the group <c>work</c> of <c>jobs</c>.</summary>
     protected Task<Service> StartStepsAsync(
         Func<Call, Task> handler, ConsumerOptions<string>? options = null,
         Action<IServiceCollection>? configure = null) =>
@@ -23,28 +23,4 @@ public abstract class StepTest : InboxTest
                 .AddFloodSubscriber<Recorder<string>, string>("notes");
             configure?.Invoke(services);
         }).StartAsync();
-
-    /// <summary>Starts an instance that runs the work once: as a wrapped handler, or as a step.</summary>
-    protected Task<Service> StartEitherAsync(
-        bool isWrapped, Func<Call, Task> work, ConsumerOptions<string>? options = null,
-        Action<IServiceCollection>? configure = null) =>
-        Build(isWrapped ? work : call => call.OnceAsync(() => work(call)), services =>
-        {
-            (isWrapped ? services.AddFloodInbox<WorkDb>() : services.AddFloodInbox())
-                .AddFloodConsumer<Worker, string>("jobs", "work", options ?? OneAttempt);
-            configure?.Invoke(services);
-        }).StartAsync();
-}
-
-internal static class StepCalls
-{
-    extension(Call call)
-    {
-        public IFloodInbox Inbox => call.Scope.GetRequiredService<IFloodInbox>();
-
-        public Task<bool> OnceAsync(Func<Task> work) => call.Inbox.RunOnceAsync(call.Db, work);
-
-        /// <summary>Saves an effect with the step's name, in that step.</summary>
-        public Task<bool> StepAsync(string step) => call.Inbox.RunOnceAsync(call.Db, step, () => call.SaveAsync(step));
-    }
 }

@@ -26,8 +26,7 @@ public partial class StepTests
     public async Task Clean_up_rests_for_a_minute_after_a_batch_that_is_not_full_or_fails()
     {
         var (clock, log) = (new FakeTimeProvider(DateTimeOffset.UtcNow), new LogCollector());
-        var cleaner = new StepReceiptCleaner(
-            new(isPerDatabase: true), Eventually.DefaultTimeout, clock, log.CreateLogger(""));
+        var cleaner = new StepReceiptCleaner(new(), Eventually.DefaultTimeout, clock, log.CreateLogger(""));
         await using var db = Open();
         await AddReceiptsAsync("work", expired: 501);
         Assert.Equal((2, 1), (await CleanAsync(), await CleanAsync()));

@@ -273,15 +273,26 @@ public partial class StepTests : StepTest
         Assert.Equal(1, service.Duplicates());
     }
 
-    [Theory, InlineData(true), InlineData(false)]
-    public async Task Receipt_without_a_step_is_shared_with_the_wrapping_inbox(bool wrappedComesFirst)
+    /// <summary>The inbox of 7638116e that wrapped whole handlers has written these rows for "a" and "b".</summary>
+    [Fact]
+    public async Task Stored_receipt_of_a_whole_handler_prevents_a_repeat_and_is_deleted_after_its_expiry()
     {
-        var first = await StartEitherAsync(wrappedComesFirst, call => call.SaveAsync("first"));
-        await first.RunAsync("a");
-        var second = await StartEitherAsync(!wrappedComesFirst, call => call.SaveAsync("second"));
-        await second.RunAsync("a");
-        await ExpectAsync(receipts: 1, "first");
-        Assert.Equal(1, second.Duplicates());
+        await using var db = Open();
+        var tomorrow = DateTimeOffset.UtcNow.AddDays(1).ToUnixTimeMilliseconds();
+        db.AddRange(
+            Receipt("fa841ca2-764a-c16f-8651-04874359178b", "8bb8212727e4c2dc1f60125a8f5768b6", 433714546, tomorrow),
+            Receipt("14c42264-5034-0618-05f4-1cfc268dbd08", "1d3b7577dcc8e3dcb4cb65d872be68d4", 1956470155, 0));
+        await db.SaveChangesAsync();
+        var service = await StartStepsAsync(Once(call => call.SaveAsync()));
+        await service.RunAsync("a");
+        await ExpectAsync(receipts: 1);
+        Assert.Equal(1, service.Duplicates());
+        Assert.Empty(service.Failures.Failures);
+
+        static FloodInboxReceipt Receipt(string id, string message, int nonce, long expiry) => new()
+        {
+            Id = Guid.Parse(id), Consumer = "work", MessageId = message, Nonce = nonce, ExpiresAtUnixMs = expiry,
+        };
     }
 
     private async Task<List<string>> EffectsAsync(string database)

@@ -1,31 +1,11 @@
-using FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 
-namespace FloodActors.EntityFrameworkCore.Tests.Inbox;
+namespace FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
 
-/// <summary>Pins released behaviour of the wrapping inbox that its code shares with the steps.</summary>
-public sealed class WrappingCompatibilityTests : StepTest
+/// <summary>Tests which failed saves a step may catch if EF Core has set no savepoint.</summary>
+public sealed class PartialSaveTests : StepTest
 {
     private const int TakenSeats = 5;
-
-    [Fact]
-    public async Task Handlers_with_an_SQLite_file_each_run_one_at_a_time()
-    {
-        var (release, files) = (Signal(), 0);
-        var service = await Build(_ => release.Task, services => services
-            .AddFloodInbox<WorkDb>(new() { LockTimeout = TimeSpan.FromMilliseconds(200) })
-            .AddFloodConsumer<Worker, string>("jobs", "work")
-            .AddScoped(_ =>
-            {
-                var db = Open($"tenant{Interlocked.Increment(ref files)}");
-                db.Database.EnsureCreated();
-                return db;
-            })).StartAsync();
-        await service.AppendAsync("a", "b");
-        await service.Log.ExpectAsync("postpones message");
-        release.SetResult();
-        await service.WhenIdleAsync();
-    }
 
     [Theory]
     [InlineData("one table of a hierarchy", true), InlineData("both tables of a hierarchy", false)]
@@ -37,19 +17,19 @@ public sealed class WrappingCompatibilityTests : StepTest
     [InlineData("two rows behind a savepoint in SQL", true), InlineData("two rows after an automatic one", false)]
     public async Task Caught_failure_without_a_savepoint_is_refused_only_if_rows_may_remain(string save, bool commits)
     {
-        var service = await Build(
-            async call =>
+        var service = await StartStepsAsync(async call =>
+        {
+            await using var db = OpenMapped();
+            await call.Inbox.RunOnceAsync(db, async () =>
             {
-                var db = call.Scope.GetRequiredService<MappedDb>();
                 db.Database.AutoSavepointsEnabled = false;
                 await PrepareFailingSaveAsync(db, save);
                 await Assert.ThrowsAnyAsync<DbUpdateException>(() => db.SaveChangesAsync());
                 if (save.Contains("savepoint", StringComparison.Ordinal))
                     await db.Database.ExecuteSqlRawAsync("ROLLBACK TO SAVEPOINT own");
                 db.ChangeTracker.Clear();
-            },
-            services => services.AddFloodInbox<MappedDb>().AddScoped(_ => OpenMapped())
-                .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)).StartAsync();
+            });
+        });
         await using var reader = OpenMapped();
         await reader.Database.EnsureCreatedAsync();
         reader.AddRange(new Invoice { Id = 1 }, new Car { Id = 1, Seats = TakenSeats });
@@ -62,11 +42,6 @@ public sealed class WrappingCompatibilityTests : StepTest
 
         MappedDb OpenMapped() => new(Use(new DbContextOptionsBuilder(), "mapped").Options);
     }
-
-    /// <summary>An application with many contexts may close the generic method at run time.</summary>
-    [Fact]
-    public void Registration_is_found_by_its_parameters() => Assert.NotNull(typeof(FloodInboxExtensions).GetMethod(
-        "AddFloodInbox", [typeof(IServiceCollection), typeof(FloodInboxOptions), typeof(string)]));
 
     /// <summary>SQLite gets one statement at a time, in the order of the keys.</summary>
     private static async Task PrepareFailingSaveAsync(MappedDb db, string save)

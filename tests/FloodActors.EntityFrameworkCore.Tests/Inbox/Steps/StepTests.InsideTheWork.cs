@@ -3,13 +3,13 @@ using Microsoft.EntityFrameworkCore.Diagnostics;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
 
-/// <content>What holds for a step and for a handler that the superseded inbox wraps.</content>
+/// <content>Queries, caught errors and outages inside the work of one step.</content>
 public partial class StepTests
 {
-    [Theory, InlineData(true), InlineData(false)]
-    public async Task Query_inside_a_loop_over_a_query_works_with_a_retrying_strategy(bool isWrapped)
+    [Fact]
+    public async Task Query_inside_a_loop_over_a_query_works_with_a_retrying_strategy()
     {
-        var service = await StartEitherAsync(isWrapped, LoopAsync);
+        var service = await StartStepsAsync(Once(LoopAsync));
         await service.RunAsync("a");
         Assert.Empty(service.Failures.Failures);
         await ExpectAsync(receipts: 1, "1", "2");
@@ -28,60 +28,56 @@ public partial class StepTests
         await ExpectAsync(receipts: 1, "1", "2");
     }
 
-    [Theory, InlineData(true), InlineData(false)]
-    public async Task Work_that_catches_a_violated_unique_key_commits_the_rest_once(bool isWrapped)
+    [Fact]
+    public async Task Work_that_catches_a_violated_unique_key_commits_the_rest_once()
     {
-        var service = await StartEitherAsync(isWrapped, CatchUniqueKeyAsync);
+        var service = await StartStepsAsync(Once(CatchUniqueKeyAsync));
         await service.RunAsync("a");
         Assert.Empty(service.Failures.Failures);
         await ExpectAsync(receipts: 1, "a");
     }
 
     /// <summary>EF Core sets no savepoints on SQL Server with <c>MultipleActiveResultSets</c> either.</summary>
-    [Theory]
-    [InlineData(true, "unique key"), InlineData(false, "unique key")]
-    [InlineData(true, "conflict"), InlineData(false, "conflict")]
-    public async Task Caught_failure_of_a_save_without_a_savepoint_fails_the_attempt(bool isWrapped, string failure)
+    [Theory, InlineData("unique key"), InlineData("conflict")]
+    public async Task Caught_failure_of_a_save_without_a_savepoint_fails_the_attempt(string failure)
     {
-        var service = await StartEitherAsync(isWrapped, async call =>
+        var service = await StartStepsAsync(Once(async call =>
         {
             call.Db.Database.AutoSavepointsEnabled = false;
             await call.Add("other row");
             await (failure == "unique key" ? CatchUniqueKeyAsync(call) : CatchConflictAsync(call));
-        });
+        }));
         await service.RunAsync("a");
         AssertContains("remove MultipleActiveResultSets", service.Failures.Of("a").Message);
         await ExpectAsync(receipts: 0);
     }
 
-    [Theory, InlineData(true), InlineData(false)]
-    public async Task Caught_failure_of_a_single_row_needs_no_savepoint(bool isWrapped)
+    [Fact]
+    public async Task Caught_failure_of_a_single_row_needs_no_savepoint()
     {
-        var service = await StartEitherAsync(isWrapped, async call =>
+        var service = await StartStepsAsync(Once(async call =>
         {
             call.Db.Database.AutoSavepointsEnabled = false;
             await CatchConflictAsync(call);
             await call.SaveAsync();
-        });
+        }));
         await service.RunAsync("a");
         await ExpectAsync(receipts: 1, "a");
     }
 
-    [Theory]
-    [InlineData(true, false), InlineData(false, false), InlineData(true, true), InlineData(false, true)]
-    public async Task Outage_asks_to_check_the_effects_only_after_SQL_that_could_commit(bool isWrapped, bool runsSql)
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Outage_asks_to_check_the_effects_only_after_SQL_that_could_commit(bool runsSql)
     {
         var outage = new Outage();
-        var service = await StartEitherAsync(
-            isWrapped,
-            async call =>
+        var service = await StartStepsAsync(
+            Once(async call =>
             {
                 await call.SaveAsync();
                 if (runsSql) await call.Db.Database.ExecuteSqlRawAsync("SELECT 1");
                 await call.Db.Database.GetDbConnection().CloseAsync();
                 outage.IsOn = true;
                 await call.SaveAsync();
-            },
+            }),
             configure: services => services.AddDbContext<WorkDb>(options => Use(options).AddInterceptors(outage)));
         await service.RunAsync("a");
         Assert.Single(service.Failures.Failures);
