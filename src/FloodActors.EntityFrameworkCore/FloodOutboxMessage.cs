@@ -52,7 +52,10 @@ public class FloodOutboxMessage
     /// </summary>
     public long KeptBy { get; set; }
 
-    /// <summary>Why the node rejected the message, or null.</summary>
+    /// <summary>
+    /// Why the node rejected the message, or null. The relay writes up to 1,000 ASCII characters, and escapes other
+    /// characters as <c>\uXXXX</c>.
+    /// </summary>
     public string? Error { get; set; }
 }
 

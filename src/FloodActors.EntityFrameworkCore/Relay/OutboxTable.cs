@@ -168,30 +168,15 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
             : Matching(rows).ExecuteDeleteAsync(cancellation),
         cancellation);
 
-    /// <summary>Marks rows with a run of the relay, and with as much of an error as the database can store.</summary>
-    public async Task KeepAsync(
+    /// <summary>Marks rows with a run of the relay, and with the reason for their rejection, if any.</summary>
+    public Task KeepAsync(
         IReadOnlyList<FloodOutboxMessage> rows, long relay, string? error, CancellationToken cancellation)
     {
-        var cut = error?[..Math.Min(error.Length, FloodOutboxMessage.MaxErrorLength)].Replace('\0', '?');
-        try
-        {
-            await MarkAsync(Encoding.UTF8).ConfigureAwait(false);
-        }
-        catch (DbException) when (!Ascii.IsValid(cut))
-        {
-            // The database's character set may lack a character. Any other fault recurs.
-            await MarkAsync(Encoding.ASCII).ConfigureAwait(false);
-        }
-
-        Task MarkAsync(Encoding encoding)
-        {
-            // The round trip replaces what the encoding lacks, such as half of a surrogate pair.
-            var text = cut is null ? null : encoding.GetString(encoding.GetBytes(cut));
-            var statement = Sql.NeedsIndexHint ? Sql.KeepAsync(rows, relay, text, Token, cancellation)
-                : Matching(rows).ExecuteUpdateAsync(
-                    set => set.SetProperty(row => row.KeptBy, relay).SetProperty(row => row.Error, text), cancellation);
-            return ChangeAsync(statement, cancellation);
-        }
+        var text = error is null ? null : ToErrorColumn(error);
+        var statement = Sql.NeedsIndexHint ? Sql.KeepAsync(rows, relay, text, Token, cancellation)
+            : Matching(rows).ExecuteUpdateAsync(
+                set => set.SetProperty(row => row.KeptBy, relay).SetProperty(row => row.Error, text), cancellation);
+        return ChangeAsync(statement, cancellation);
     }
 
     /// <summary>
@@ -217,6 +202,22 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     {
         await using (scope.ConfigureAwait(false))
             if (quiet is not null) await quiet.DisposeAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Returns as much of an error as fits its column, in ASCII, which every character set can store. Other characters
+    /// become <c>\uXXXX</c>, and so does the null character, which PostgreSQL refuses.
+    /// </summary>
+    private static string ToErrorColumn(string error)
+    {
+        var text = new StringBuilder();
+        foreach (var character in error)
+        {
+            var part = char.IsAscii(character) && character != '\0' ? $"{character}" : $@"\u{(int)character:X4}";
+            if (text.Length + part.Length > FloodOutboxMessage.MaxErrorLength) break;
+            text.Append(part);
+        }
+        return text.ToString();
     }
 
     /// <summary>Returns the number of rows that a statement has updated or deleted.</summary>

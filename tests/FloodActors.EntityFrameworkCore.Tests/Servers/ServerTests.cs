@@ -56,27 +56,29 @@ public abstract class ServerTests : OutboxTest
     }
 
     [Theory]
-    [InlineData("plain"), InlineData("null character"), InlineData("cut pair"), InlineData("character set")]
+    [InlineData("plain"), InlineData("null character"), InlineData("too long"), InlineData("character set")]
     public async Task Any_reason_of_a_rejection_is_stored_and_blocks_no_row(string kind)
     {
         var (reason, stored) = kind switch
         {
-            "plain" => ("Größe 😀\n", "Größe 😀\n"),
-            "null character" => ("A\0n", "A?n"),
-            "cut pair" => (string.Concat(Enumerable.Repeat("😀", 600)), "😀😀"),
-            _ => ("Größe", "Gr??e"),
+            "plain" => ("Größe 😀\n", @"Gr\u00F6\u00DFe \uD83D\uDE00" + "\n"),
+            "null character" => ("A\0n", @"A\u0000n"),
+            "too long" => (string.Concat(Enumerable.Repeat("😀", 600)), @"\uD83D\uDE00\uD83D\uDE00"),
+            _ => ("Größe", @"Gr\u00F6\u00DFe"),
         };
         var shop = Build(configure: services => Rejecting(services, reason));
         if (kind == "character set")
             await using (var db = Open()) await db.Database.ExecuteSqlRawAsync(AsciiErrorsSql);
         await shop.StartAsync();
-        // The length of one of these topics puts the reason's cut inside a surrogate pair.
+        // The length of one of these topics puts the reason's cut inside an escape.
         await CommitAsync(shop, "checked", 1);
         await CommitAsync(shop, "checked2", 1);
         await shop.WaitForHealthAsync(HealthStatus.Degraded, "2 rejected rows");
         await shop.CommitAsync("later");
         await shop.ExpectAsync("later");
-        Assert.All((await RowsAsync())[..2], row => Assert.Contains(stored, row.Error, StringComparison.Ordinal));
+        var errors = (await RowsAsync())[..2].ConvertAll(row => row.Error);
+        Assert.All(errors, error => Assert.Contains(stored, error, StringComparison.Ordinal));
+        if (kind == "too long") Assert.All(errors, error => Assert.Matches(@"^(?=.{995,1000}$).*\\u\w{4}$", error));
         Assert.Empty(shop.Log.With("cannot relay"));
     }
 
