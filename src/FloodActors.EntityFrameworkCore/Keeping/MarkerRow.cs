@@ -9,8 +9,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// marker before any later row, and the proof then no longer applies.
 /// </summary>
 /// <remarks>
-/// The marker's content is the cancellation of a message that is never scheduled. A relay that does not know about
-/// markers, such as one of an older release, can therefore publish it like any other row, without effect.
+/// The marker's content is the cancellation of a message that is never scheduled. A relay without
+/// <c>KeepUntilFinished</c> can therefore publish it like any other row, without effect.
 /// </remarks>
 internal static class MarkerRow
 {
