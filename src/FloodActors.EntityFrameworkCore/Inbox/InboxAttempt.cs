@@ -56,7 +56,7 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
             await guard.RunAsync(async () =>
             {
                 await new UnawaitedOperationGuard(_context).RunAsync(work.RunAsync).ConfigureAwait(false);
-                work.RequireSaved();
+                RequireSaved(guard);
             }).ConfigureAwait(false);
             // Do not commit if the handler was cancelled. The work may have reacted by returning before it was
             // complete, or the message may already have been given up and moved to the dead letters.
@@ -67,6 +67,20 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         {
             if (await TryRevokeReceiptAsync(guard.HasRunRawSql, lockTimeout).ConfigureAwait(false))
                 throw new DeadLetterException(CommittedEarly, e);
+            throw;
+        }
+    }
+
+    private void RequireSaved(TransactionGuard guard)
+    {
+        try
+        {
+            work.RequireSaved();
+        }
+        catch (InvalidOperationException)
+        {
+            // If the transaction has ended, report that cause instead of the changes that could not be saved.
+            guard.RequireOpen();
             throw;
         }
     }

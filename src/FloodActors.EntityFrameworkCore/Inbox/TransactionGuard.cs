@@ -120,19 +120,22 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect)
             if (cause is DbException failure && dialect.MayHaveRolledBack(failure)) _fatalError ??= cause;
     }
 
-    private static bool HasSavepoint(string sql) => sql.Contains("SAVEPOINT", StringComparison.OrdinalIgnoreCase)
-        || sql.Contains("SAVE TRAN", StringComparison.OrdinalIgnoreCase);
-
-    private bool IsInside(DbContext source) =>
-        source == context || source.Database.CurrentTransaction?.GetDbTransaction() == _shared;
-
-    /// <summary>EF Core drops the transaction of a broken connection, and continues on a new connection.</summary>
-    private void RequireOpen()
+    /// <summary>
+    /// Throws if the transaction has ended or holds a partial save. EF Core drops the transaction of a broken
+    /// connection, and continues on a new connection.
+    /// </summary>
+    public void RequireOpen()
     {
         if (_fatalError is null && _saves.Failure is not null) throw Refuse(PartialSave);
         if (_fatalError is not null || context.Database.CurrentTransaction != _transaction
             || _shared.Connection is null) throw Refuse(EndedTransaction);
     }
+
+    private static bool HasSavepoint(string sql) => sql.Contains("SAVEPOINT", StringComparison.OrdinalIgnoreCase)
+        || sql.Contains("SAVE TRAN", StringComparison.OrdinalIgnoreCase);
+
+    private bool IsInside(DbContext source) =>
+        source == context || source.Database.CurrentTransaction?.GetDbTransaction() == _shared;
 
     private InvalidOperationException RefuseOther(DbContext other) => Refuse(
         "The handler writes or begins a transaction through "
