@@ -170,21 +170,8 @@ public sealed class ForwardingTests
         var type = Type.GetType($"FloodActors.{name}", throwOnError: true)!;
 
         Assert.False(type.IsAssignableTo(typeof(Akka.Util.ISurrogated)));
-        Assert.Equal(fields.Split(' '), type.GetTypeInfo().DeclaredFields
-            .Where(field => !field.IsStatic && !field.IsDefined(typeof(NonSerializedAttribute)))
+        Assert.Equal(fields.Split(' '), type.GetTypeInfo().DeclaredFields.Where(field => !field.IsStatic)
             .Select(field => field.Name.TrimStart('<').Split('>')[0]).Order(StringComparer.Ordinal));
-    }
-
-    [Fact]
-    public async Task Hyperion_omits_the_fields_that_are_marked_as_non_serialized()
-    {
-        await using var node = ClusterNode.Start("node", Using("hyperion"), hasFloodPhases: true);
-        var context = TestMessageContext.Create("orders", "tea");
-
-        Assert.Equal(BytesOf(context), BytesOf(context with { Group = "billing", HandlerType = typeof(Order) }));
-
-        byte[] BytesOf(object message) =>
-            Assert.IsType<HyperionSerializer>(node.System.Serialization.FindSerializerFor(message)).ToBinary(message);
     }
 
     [Theory]

@@ -49,9 +49,8 @@ internal static class HandlerPipeline
         await using (scope.ConfigureAwait(false))
         {
             var handle = () => scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(context);
-            var call = inbox is null ? handle : () => inbox.HandleAsync(
-                scope.ServiceProvider, durableName!, context.Message, handle, context.JobCancellation,
-                context.Cancellation);
+            var call = inbox is null ? handle : () =>
+                inbox.HandleAsync(scope.ServiceProvider, durableName!, context.Message, handle, context.Cancellation);
             MessageContext<T>? described = null;
             foreach (var filter in scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Reverse())
             {

@@ -17,6 +17,5 @@ internal interface IHandlerInbox
     /// subscription <paramref name="name"/>. Throws if the handler may have returned with such work unfinished.
     /// </summary>
     Task HandleAsync(
-        IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, IJobCancellation? job,
-        CancellationToken cancellation);
+        IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, CancellationToken cancellation);
 }

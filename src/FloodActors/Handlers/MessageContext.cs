@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using FloodActors.Forwarding;
 
@@ -9,7 +10,16 @@ namespace FloodActors;
 /// <typeparam name="T">The type of the topic's values.</typeparam>
 public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDelivery, INoSerializationVerificationNeeded
 {
-    // Hyperion forwards the fields by position, so a new field must be non-serialized, or a rolling update breaks.
+    // Hyperion writes this record's fields by position, even non-serialized ones, so a new field would break
+    // forwarding during a rolling update.
+    private static readonly ConditionalWeakTable<MessageContext<T>, Recipient> Recipients = [];
+
+    private MessageContext(MessageContext<T> original)
+    {
+        (Value, Message) = original;
+        (Attempt, FencingToken, Cancellation) = (original.Attempt, original.FencingToken, original.Cancellation);
+        if (Recipients.TryGetValue(original, out var recipient)) Recipients.Add(this, recipient);
+    }
 
     /// <summary>The topic to which the message was published, also in a subscription to a pattern.</summary>
     public string Topic => Message.Topic ?? "";
@@ -23,12 +33,18 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDeliver
     /// <summary>
     /// In a handler filter, the consumer group that handles the message. Null in a subscription, and outside filters.
     /// </summary>
-    [field: NonSerialized]
-    public string? Group { get; init; }
+    public string? Group
+    {
+        get => Recipients.TryGetValue(this, out var recipient) ? recipient.Group : null;
+        init => Recipients.AddOrUpdate(this, new Recipient(value, HandlerType));
+    }
 
     /// <summary>In a handler filter, the handler class that gets the message. Null outside filters.</summary>
-    [field: NonSerialized]
-    public Type? HandlerType { get; init; }
+    public Type? HandlerType
+    {
+        get => Recipients.TryGetValue(this, out var recipient) ? recipient.HandlerType : null;
+        init => Recipients.AddOrUpdate(this, new Recipient(Group, value));
+    }
 
     /// <summary>The number of this attempt to handle the message, starting at 1.</summary>
     public int Attempt { get; init; } = 1;
@@ -45,12 +61,10 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDeliver
     /// </summary>
     public CancellationToken Cancellation { get; init; }
 
-    /// <summary>Null outside a consumer group.</summary>
-    [field: NonSerialized]
-    internal IJobCancellation? JobCancellation { get; init; }
-
     IDeliverySurrogate IDelivery.ToSurrogate() =>
         new Surrogate(Value, ForwardedMessage.Of(Message), Attempt, FencingToken);
+
+    private sealed record Recipient(string? Group, Type? HandlerType);
 
     /// <summary>
     /// The form in which Akka sends this record to a remote actor. It has no cancellation token, group or handler.

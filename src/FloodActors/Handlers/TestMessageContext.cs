@@ -44,13 +44,7 @@ public static class TestMessageContext
         };
         return new MessageContext<T>(value, message)
         {
-            Cancellation = new CancellationToken(isJobCancelled),
-            JobCancellation = isJobCancelled ? new CancelledJob() : null,
+            Cancellation = isJobCancelled ? CancelledJobTokens.Permanent : default,
         };
-    }
-
-    private sealed class CancelledJob : IJobCancellation
-    {
-        public bool IsJobCancelled => true;
     }
 }

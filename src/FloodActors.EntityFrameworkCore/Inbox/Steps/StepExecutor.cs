@@ -80,12 +80,13 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     /// <summary>
     /// Throws if the handler may have returned without running all of its steps, so that the message is retried.
     /// </summary>
-    public void ThrowIfUnfinished(IJobCancellation? job)
+    public void ThrowIfUnfinished()
     {
         // If the handler has used the inbox and its token is cancelled, it may have left out steps, so throw to get a
         // retry. Do not throw if the token fired on a request to cancel the job. Such a job is never retried, so the
         // handler's own result stands.
-        if (_isUsed && job?.IsJobCancelled != true) delivery.Cancellation.ThrowIfCancellationRequested();
+        if (_isUsed && !CancelledJobTokens.Contains(delivery.Cancellation))
+            delivery.Cancellation.ThrowIfCancellationRequested();
         if (Volatile.Read(ref _refusal) is { } refusal) ExceptionDispatchInfo.Throw(refusal);
     }
 

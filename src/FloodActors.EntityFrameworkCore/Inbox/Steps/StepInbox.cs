@@ -45,8 +45,7 @@ internal sealed class StepInbox : IHandlerInbox
     }
 
     public async Task HandleAsync(
-        IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, IJobCancellation? job,
-        CancellationToken cancellation)
+        IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, CancellationToken cancellation)
     {
         var inbox = scope.GetRequiredService<ScopedInbox>();
         var steps = inbox.Steps = new StepExecutor(_runner, _cleaner, new InboxDelivery(name, message, cancellation))
@@ -65,6 +64,6 @@ internal sealed class StepInbox : IHandlerInbox
             inbox.Steps = null;
             await steps.WaitForRunningStepsAsync().ConfigureAwait(false);
         }
-        steps.ThrowIfUnfinished(job);
+        steps.ThrowIfUnfinished();
     }
 }

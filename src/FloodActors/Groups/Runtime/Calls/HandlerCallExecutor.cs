@@ -60,6 +60,7 @@ internal sealed class HandlerCallExecutor(
     /// <summary>Cancels a call. The caller holds the member's lock.</summary>
     public void Cancel(MessageHandlerInvocation call)
     {
+        if (call.JobCancelledAt is not null) CancelledJobTokens.Add(SourceOf(call).Token);
         PostCancellation(call);
         // The member confirms a pause next, so the round's token must have fired by then. The handle is set before the
         // token's callbacks run, so this never waits for the application's code.
@@ -85,6 +86,7 @@ internal sealed class HandlerCallExecutor(
     private void Run(MessageHandlerInvocation call)
     {
         if (!gate.IsClosed) _ = gate.Guard(RunAsync(call));
+        else CancelledJobTokens.Remove(SourceOf(call).Token);
     }
 
     private async Task RunAsync(MessageHandlerInvocation call)
@@ -114,6 +116,7 @@ internal sealed class HandlerCallExecutor(
             if (testTime is { } start && result.Error is RetryAfterException retry)
                 gate.TestDelays!.Add(call.Item, PostponedCopies.DueAt(start, retry.Delay));
         });
+        if (call.JobCancelledAt is not null) CancelledJobTokens.Remove(cancellation);
         // A timeout also cancels the token, but is a failure of the handler.
         var isCancelled = cancellation.IsCancellationRequested && call.TimedOutAt is null;
         if (!result.IsDeclined) telemetry.OnCallEnded(result.Outcome, isCancelled, Stopwatch.GetElapsedTime(started));

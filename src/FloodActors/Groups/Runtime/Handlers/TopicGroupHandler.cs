@@ -117,7 +117,6 @@ internal abstract class DecodingGroupHandler<T> : TopicGroupHandler
         new(Decode(message, call.Route!), message)
         {
             Attempt = call.Attempt, FencingToken = call.FencingToken, Cancellation = cancellation,
-            JobCancellation = call,
         };
 
     private T Decode(FloodMessage message, HandlerRoute route)

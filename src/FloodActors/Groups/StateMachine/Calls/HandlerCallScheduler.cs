@@ -184,6 +184,8 @@ internal sealed class HandlerCallScheduler(
         foreach (var call in _calls.Concat(_abandoned).Where(call => call.Item.Id == id))
         {
             (call.JobCancelledAt, call.IsCancelled) = (context.Now, true);
+            // Call the driver even if a timeout or a shutdown has already fired the call's cancellation token. The
+            // driver also notes that the job is cancelled, so that the handler's context.IsJobCancelled() returns true.
             if (call.AwaitedFlush is null) context.Driver.Cancel(call);
         }
     }

@@ -3,7 +3,7 @@ namespace FloodActors.Groups;
 /// <summary>
 /// One invocation of the application's handler: an attempt to handle a message, or one run of a singleton task.
 /// </summary>
-internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long fencingToken) : IJobCancellation
+internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long fencingToken)
 {
     public WorkItem Item { get; } = item;
 
@@ -54,8 +54,6 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
 
     /// <summary>When the member learned that somebody has cancelled the call's message; null if nobody has.</summary>
     public long? JobCancelledAt { get; set; }
-
-    bool IJobCancellation.IsJobCancelled => JobCancelledAt is not null;
 
     /// <summary>
     /// Whether the member has stopped waiting for this call, because the handler kept running after its timeout or
