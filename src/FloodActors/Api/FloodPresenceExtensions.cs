@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
@@ -58,7 +57,6 @@ public static class FloodPresenceExtensions
     /// </summary>
     /// <param name="flood">The flood.</param>
     /// <returns>A task that completes immediately after the node has subscribed to advertisements.</returns>
-    [EditorBrowsable(EditorBrowsableState.Never)] // hosted applications, the usual case, never need it
     public static async Task EnablePresenceAsync(this Flood flood)
     {
         ArgumentNullException.ThrowIfNull(flood);

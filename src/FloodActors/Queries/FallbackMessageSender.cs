@@ -108,8 +108,8 @@ internal sealed class FallbackMessageSender
             throw new InvalidOperationException(
                 $"The value for '{UntrustedTextSanitizer.Escape(message.Name)}' is too large. "
                 + $"The limit is {AddressedRecord.MaxBodyBytes} bytes, and "
-                + $"{MaxRelayedBytes} bytes for a path through a node without presence. Call EnablePresenceAsync on "
-                + "every node, or use a topic for large values.");
+                + $"{MaxRelayedBytes} bytes for a path through a node without presence. Use a topic for large "
+                + "values, or call EnablePresenceAsync on every node.");
         var ttlMs = message.LifetimeMs + 1_000;
         var options = new AppendOptions
         {
