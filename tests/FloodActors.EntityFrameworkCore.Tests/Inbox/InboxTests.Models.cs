@@ -35,7 +35,8 @@ public partial class InboxTests
                 call.Scope.GetRequiredService<TContext>(),
                 () => call.Scope.GetRequiredService<Recorder<string>>().HandleAsync(call.Context)),
             services => services.AddFloodInbox().AddDbContextPool<TContext>(options => Use(options))
-                .AddFloodConsumer<Worker, string>("jobs", "work").AddFloodSubscriber<Recorder<string>, string>("notes"));
+                .AddFloodConsumer<Worker, string>("jobs", "work")
+                .AddFloodSubscriber<Recorder<string>, string>("notes"));
     }
 
     private class CustomDb(DbContextOptions options) : DbContext(options)
