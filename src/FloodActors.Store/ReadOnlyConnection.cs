@@ -20,6 +20,8 @@ internal sealed class ReadOnlyConnection : IDisposable
 
     private readonly string _path;
     private readonly (DateTime Modified, long Length)? _immutableVersion;
+    private bool _isPrepared;
+    private long? _standInSchemaVersion; // the file's schema version, if the connection has stand-ins for tables
 
     /// <param name="path">The full path of the store.</param>
     public ReadOnlyConnection(string path)
@@ -33,10 +35,16 @@ internal sealed class ReadOnlyConnection : IDisposable
 
     public SqliteStoreConnection Connection { get; }
 
-    /// <summary>True if the file was opened as immutable, and a writer has opened it since.</summary>
+    /// <summary>
+    /// True if the file was opened as immutable, and a writer has opened it since. Also true if a writer may have
+    /// created a table that a stand-in hides.
+    /// </summary>
     /// <remarks>The WAL is tested first, because a writer changes the file before it deletes the WAL.</remarks>
-    public bool IsStale =>
-        _immutableVersion is { } version && (HasWal || (VersionOf(_path) != version && !Connection.HasMoved()));
+    public bool IsStale => _immutableVersion is { } version
+        ? HasWal || (VersionOf(_path) != version && !Connection.HasMoved())
+        : _standInSchemaVersion is { } schema && SchemaVersion != schema;
+
+    private long? SchemaVersion => Connection.Run("PRAGMA main.schema_version");
 
     private bool HasWal => File.Exists($"{_path}-wal");
 
@@ -67,6 +75,7 @@ internal sealed class ReadOnlyConnection : IDisposable
             }
             try
             {
+                connection.Prepare();
                 var result = read(connection.Connection);
                 if (!connection.IsStale) return result;
             }
@@ -79,6 +88,14 @@ internal sealed class ReadOnlyConnection : IDisposable
     }
 
     public void Dispose() => Connection.Dispose();
+
+    private void Prepare()
+    {
+        if (_isPrepared) return;
+        _standInSchemaVersion = SchemaVersion;
+        if (!AddedTables.CreateStandIns(Connection)) _standInSchemaVersion = null;
+        _isPrepared = true;
+    }
 
     private static (DateTime, long) VersionOf(string path) =>
         new FileInfo(path) is { Exists: true } file ? (file.LastWriteTimeUtc, file.Length) : default;

@@ -75,7 +75,6 @@ internal sealed class SqliteStore : IMessageStore
             throw new StoreIOException($"{_path} was deleted or replaced while it was read: open it again.");
         using var snapshot = connection.Snapshot();
         var copies = new CopiedRangeTable(connection);
-        copies.Refresh();
         var state = new StoreExtentAndSize(
             connection.Run("SELECT first FROM messages ORDER BY first LIMIT 1") ?? 0,
             copies.OldestTicks(connection.Run("SELECT first_ticks FROM messages ORDER BY first LIMIT 1") ?? 0),

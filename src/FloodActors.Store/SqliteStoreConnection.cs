@@ -83,8 +83,6 @@ internal sealed partial class SqliteStoreConnection : IDisposable
     public PreparedSqliteStatement SetFact(string name) =>
         Cached("INSERT OR REPLACE INTO facts VALUES (?, ?)").Set(1, name);
 
-    public bool HasTable(string name) => Run($"SELECT 1 FROM sqlite_schema WHERE name = '{name}'") is not null;
-
     /// <summary>Starts a read transaction. Statements see a consistent snapshot until the result is disposed.</summary>
     public IDisposable Snapshot()
     {

@@ -49,10 +49,10 @@ internal sealed class StoreWriter : IDisposable
             var end = _connection.Run("SELECT first + count FROM messages ORDER BY first DESC LIMIT 1") ?? 0;
             if (next > end) throw FileReplaced();
             StoreSchema.EnableWal(_connection);
-            MessageRowWriter.Migrate(_connection);
             _connection.Run("UPDATE facts SET value = value + 1 WHERE name = 'opened'");
             _openCount = _connection.Fact("opened");
             if (setup.NodeName.Length > 0) _connection.SetFact("node").Set(2, setup.NodeName).Run();
+            AddTables();
             _pageSize = _connection.Run("PRAGMA page_size") ?? 0;
             _tables = new NodeStateTables(_connection, setup);
             _sweeper = new RetentionSweeper(_connection, setup, _tables.Subscribers);
@@ -185,6 +185,23 @@ internal sealed class StoreWriter : IDisposable
             // A failed checkpoint loses nothing: the data is still in the WAL.
         }
         _connection.Dispose();
+    }
+
+    /// <summary>
+    /// Adds the <see cref="AddedTables"/>. They may take their few pages from the ballast, so that a nearly full disk
+    /// does not keep an old file from opening.
+    /// </summary>
+    private void AddTables()
+    {
+        try
+        {
+            AddedTables.Create(_connection);
+        }
+        catch (SqliteException e) when (StoreErrorMessages.IsDiskFull(e))
+        {
+            if (!_ballast.Release()) throw;
+            AddedTables.Create(_connection);
+        }
     }
 
     /// <summary>

@@ -36,6 +36,7 @@ internal static class DeadLetterFile
             using var connection = new SqliteStoreConnection(path, SqliteOpenMode.ReadWrite);
             if (StoreSchema.IsEmpty(connection) || StoreSchema.DefectOf(connection) is not null)
                 throw new StoreIOException($"{path} is not a FloodActors store that this release can write.");
+            if (!AddedTables.HasTable(connection, "set_aside")) return 0; // an earlier build's file
             connection.Run("BEGIN IMMEDIATE");
             var count = DeadLetterTable.ExecuteCommand(connection, command);
             connection.Run("COMMIT");

@@ -37,10 +37,9 @@ internal static class IntegrityCheck
                 if (page.Text(0) is not "ok" and var defect) defects.Add(defect);
         // Decode the stored messages, keys and dead letters. They have their own checksums, which SQLite's check does
         // not verify.
-        using var group = connection.PrepareOnce(connection.HasTable("message_numbers")
-            ? "SELECT first, count, ids, records, numbers FROM messages LEFT JOIN message_numbers USING (first) "
-                + "ORDER BY first"
-            : "SELECT first, count, ids, records, NULL FROM messages ORDER BY first");
+        using var group = connection.PrepareOnce(
+            "SELECT first, count, ids, records, numbers FROM messages LEFT JOIN message_numbers USING (first) "
+                + "ORDER BY first");
         while (defects.Count < MaxDefects && group.Step())
         {
             var (first, count) = (group.Number(0), group.Number(1));
@@ -54,7 +53,6 @@ internal static class IntegrityCheck
         // Decode the remaining tables as a starting node would.
         if (defects.Count == 0)
             NodeStateTables.Load(connection, new RecoveredState(0, default, Next: 0), decoder: null);
-        if (!connection.HasTable("set_aside")) return;
         using var row = connection.PrepareOnce("SELECT name, topic, id, record FROM set_aside ORDER BY number");
         while (defects.Count < MaxDefects && row.Step())
             if (DeadLetterDefectOf(row.Text(0), row.Text(1), row.Bytes(2), row.Bytes(3)) is { } defect)

@@ -98,8 +98,7 @@ internal sealed partial class RetentionSweeper(
         _gaps.Refresh();
         (_hasFreed, _estimatedAt, _isClockSaved) = (true, -1, false);
         ReadOldest();
-        _copies.Refresh();
-        _copies.RemoveEmpty(0, _first.First); // an earlier release does not update the table
+        _copies.RemoveEmpty(0, _first.First); // earlier builds did not update the table
         _retentionClock ??= RetentionClock.Read(connection.BlobFact("ages"), next);
         _compactor.Refresh(next);
         _needed = new LogTailTracker(setup.Recent, setup.RecentBytes);
@@ -343,7 +342,6 @@ internal sealed partial class RetentionSweeper(
     /// </summary>
     private void AddDeadLetterBytes()
     {
-        if (!connection.HasTable("set_aside")) return;
         using var row = connection.PrepareOnce(DeadLetterBytesSql);
         if (!row.Set(1, _lastDeadLetterRow).Step()) return;
         (_nonMessageBytes, _lastDeadLetterRow) = (_nonMessageBytes + row.Number(0), row.Number(1));

@@ -35,7 +35,7 @@ internal sealed class TopicCompactor(
     private readonly MessageGroupWriter _group = new();
     private readonly PreparedSqliteStatement _next = connection.Prepare(
         "SELECT first, count, topics FROM messages WHERE first >= ? ORDER BY first LIMIT 1");
-    private readonly PreparedSqliteStatement _content = MessageRowWriter.PrepareRead(connection);
+    private readonly PreparedSqliteStatement _content = connection.Prepare(MessageRowWriter.ReadQuery);
     private readonly PreparedSqliteStatement _delete = connection.Prepare("DELETE FROM messages WHERE first = ?");
     private readonly MessageRowWriter _rows = new(connection);
 

@@ -2,7 +2,7 @@ namespace FloodActors.Store;
 
 /// <summary>
 /// Indexes the rows of messages that were already old when they were copied from another store. Such rows can follow
-/// newer ones in the log, so retention cannot find them by position. The table is created with its first entry:
+/// newer ones in the log, so retention cannot find them by position. The columns are:
 /// <code>
 /// first, end    the positions of the row; compaction may later split it or shorten it
 /// published     when its newest message was published, as an uptime of the store's RetentionClock, in ticks
@@ -18,19 +18,14 @@ internal sealed class CopiedRangeTable(SqliteStoreConnection connection)
     /// <summary>The ages in one row differ by at most this fraction, plus <see cref="MinAgeSeconds"/>.</summary>
     private const long AgeToleranceDivisor = 32;
 
-    private bool _exists;
-
     /// <summary>
     /// True if messages of two ages may share a row, which is retained as long as its newest message.
     /// </summary>
     public static bool MayShareRow(MessageAge one, MessageAge other) =>
         Math.Abs(one.Seconds - other.Seconds) < MinAgeSeconds + (one.Seconds / AgeToleranceDivisor);
 
-    /// <summary>Reloads the cached state from the file.</summary>
-    public void Refresh() => _exists = connection.HasTable("copied_ranges");
-
     /// <summary>Returns the time of the oldest stored message, given the time of the first one in the log.</summary>
-    public long OldestTicks(long firstTicks) => !_exists ? firstTicks : Math.Min(
+    public long OldestTicks(long firstTicks) => Math.Min(
         firstTicks,
         connection.Cached("SELECT oldest_ticks FROM copied_ranges ORDER BY published LIMIT 1").Number() ?? firstTicks);
 
@@ -38,7 +33,6 @@ internal sealed class CopiedRangeTable(SqliteStoreConnection connection)
     public void Add(long first, List<FloodMessage> row, long uptimeTicks)
     {
         if (row.Exists(static message => message.AgeOnArrival.Seconds < MinAgeSeconds)) return;
-        if (!_exists) Create();
         var published = uptimeTicks - (row.Min(message => message.AgeOnArrival.Seconds) * TimeSpan.TicksPerSecond);
         var oldestTicks = Math.Max(1, row[0].ReceivedTicks - (row[0].AgeOnArrival.Seconds * TimeSpan.TicksPerSecond));
         connection.Cached("INSERT OR REPLACE INTO copied_ranges VALUES (?1, ?2, ?3, ?4, ?3)").Set(1, first)
@@ -48,7 +42,6 @@ internal sealed class CopiedRangeTable(SqliteStoreConnection connection)
     /// <summary>Removes the entries that overlap a range of positions and have no messages left.</summary>
     public void RemoveEmpty(long from, long before)
     {
-        if (!_exists) return;
         connection.Cached(
             """
             DELETE FROM copied_ranges
@@ -59,12 +52,12 @@ internal sealed class CopiedRangeTable(SqliteStoreConnection connection)
 
     /// <summary>Returns the first entry in the log that was published before an uptime.</summary>
     public CopiedRange? FirstPublishedBefore(long uptimeTicks, long before) =>
-        _exists && connection.Cached("SELECT min(published) FROM copied_ranges").Number() < uptimeTicks
+        connection.Cached("SELECT min(published) FROM copied_ranges").Number() < uptimeTicks
             ? Find("published < ?1 AND end <= ?2 ORDER BY first", uptimeTicks, before) : null;
 
     /// <summary>Returns an entry to which the topic rules must be applied.</summary>
     public CopiedRange? FirstDue(long uptimeTicks, long before) =>
-        _exists ? Find("due < ?1 AND end <= ?2 ORDER BY due", uptimeTicks, before) : null;
+        Find("due < ?1 AND end <= ?2 ORDER BY due", uptimeTicks, before);
 
     public void SetDue(in CopiedRange range, long? uptimeTicks)
     {
@@ -80,19 +73,6 @@ internal sealed class CopiedRangeTable(SqliteStoreConnection connection)
         var range = new CopiedRange(row.Number(0), row.Number(1), row.Number(2));
         row.Reset();
         return range;
-    }
-
-    private void Create()
-    {
-        connection.Run(
-            """
-            CREATE TABLE copied_ranges (
-                first INTEGER PRIMARY KEY, end INTEGER NOT NULL, published INTEGER NOT NULL,
-                oldest_ticks INTEGER NOT NULL, due INTEGER)
-            """);
-        connection.Run("CREATE INDEX copied_ranges_published ON copied_ranges (published)");
-        connection.Run("CREATE INDEX copied_ranges_due ON copied_ranges (due)");
-        _exists = true;
     }
 }
 

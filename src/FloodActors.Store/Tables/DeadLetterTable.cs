@@ -5,25 +5,12 @@ using FloodActors.Subscriptions;
 namespace FloodActors.Store;
 
 /// <summary>Stores the dead-letter queues of durable subscriptions and consumer groups.</summary>
-/// <remarks>
-/// The table is created on first use. Earlier releases ignore it, so at worst a message that they handle is redelivered
-/// after an upgrade.
-/// </remarks>
 internal sealed class DeadLetterTable(SqliteStoreConnection connection)
 {
     /// <summary>
     /// A query for dead-lettered messages returns one page of results, which ends after this many bytes.
     /// </summary>
     private const int PageBytes = 1 << 20;
-
-    private const string Table =
-        """
-        CREATE TABLE IF NOT EXISTS set_aside (
-            number INTEGER PRIMARY KEY, name TEXT NOT NULL, topic TEXT NOT NULL, position INTEGER NOT NULL,
-            key TEXT NOT NULL, cause INTEGER NOT NULL, attempts INTEGER NOT NULL, ticks INTEGER NOT NULL,
-            last_ticks INTEGER, reason TEXT NOT NULL, id BLOB NOT NULL, record BLOB NOT NULL,
-            UNIQUE (name, topic, position, key))
-        """;
 
     /// <summary>
     /// An index that lets a retry or discard command find one message without a table scan. It is created by the first
@@ -42,9 +29,10 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
 
     private const string Separator = $"'{DeadLetterReason.Separator}'";
 
+    /// <summary>The SQL for the time of the last failure. The rows of earlier builds have none.</summary>
+    private const string LastTicks = "ifnull(last_ticks, ticks)";
+
     private readonly MessageGroupWriter _group = new();
-    private bool _hasTable; // a rollback can undo the table's creation
-    private bool _hasLastTicks;
 
     /// <summary>Executes a dead-letter query.</summary>
     public static LogRangePage Read(SqliteStoreConnection connection, LogRangeQuery query, IPayloadDecoder? decoder)
@@ -73,7 +61,6 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
     /// <summary>Retries or discards dead letters. Returns the number of affected messages.</summary>
     public static long ExecuteCommand(SqliteStoreConnection connection, DeadLetterCommand command)
     {
-        if (!connection.HasTable("set_aside")) return 0;
         // Other nodes have copies of a group's dead letters, so the rows stay until the discard is replicated.
         var what = command.Cause != DeadLetterCause.None ? $"UPDATE set_aside SET cause = {(int)command.Cause}"
             : IsGroup(connection, command) ? MarkDiscarded : "DELETE FROM set_aside";
@@ -91,11 +78,8 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         }
     }
 
-    /// <summary>Reloads the cached state after a failure or an external change.</summary>
-    public void Refresh() => (_hasTable, _hasLastTicks) = (connection.HasTable("set_aside"), false);
-
     /// <summary>Retention fills at most half of the dead-letter queue, because a full queue stops delivery.</summary>
-    public bool HasRoomForRetention(string name, string topic, long maxBytes) => !_hasTable || connection
+    public bool HasRoomForRetention(string name, string topic, long maxBytes) => connection
         .Cached("SELECT count(*) < ? AND total(length(record)) < ? FROM set_aside WHERE name = ? AND topic = ?")
         .Set(1, DeadLetterQueues.MaxPerSubscription / 2).Set(2, maxBytes).Set(3, name).Set(4, topic).Number() == 1;
 
@@ -103,16 +87,11 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
     {
         if (deadLetter.Cause == DeadLetterCause.None)
         {
-            if (!connection.HasTable("set_aside")) return;
             connection.Cached("DELETE FROM set_aside WHERE name = ? AND topic = ? AND position = ? AND key = ?")
                 .Set(1, deadLetter.Name).Set(2, deadLetter.Topic ?? "").Set(3, deadLetter.Which.Position)
                 .Set(4, deadLetter.Which.Key).Run();
             return;
         }
-        if (!_hasTable) connection.Run(Table);
-        if (!_hasLastTicks && !HasLastTicks(connection))
-            connection.Run("ALTER TABLE set_aside ADD COLUMN last_ticks INTEGER");
-        _hasTable = _hasLastTicks = true;
         // A retried entry keeps its row number, and therefore its order.
         var save = connection.Cached(
             """
@@ -138,8 +117,6 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         SqliteStoreConnection connection, LogRangeQuery query, IPayloadDecoder? decoder)
     {
         var (found, next) = (new List<DeadLetterEntry>(), query.From);
-        if (!connection.HasTable("set_aside"))
-            return new LogRangePage(next, next) { DeadLetters = new DeadLetterPage(found) };
         var (name, topic, causes) = (query.DeadLetters!.Name!, query.DeadLetters.Topic, query.DeadLetters.Causes);
         var which = causes.Length == 0
             ? "" : $" AND position >= 0 AND cause IN ({string.Join(',', causes.Select(cause => (int)cause))})";
@@ -148,7 +125,7 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         var rows = query.DeadLetters.Numbers is { } numbers
             ? $"NOT INDEXED WHERE number IN ({string.Join(',', numbers)}) AND" : "WHERE";
         using var row = connection.PrepareOnce(
-            $"SELECT number, position, cause, attempts, ticks, reason, id, record, {LastTicks(connection)} "
+            $"SELECT number, position, cause, attempts, ticks, reason, id, record, {LastTicks} "
             + $"FROM set_aside {rows} name = ? AND topic = ? AND number >= ?{which} ORDER BY number");
         row.Set(1, name).Set(2, topic ?? "").Set(3, next);
         var defects = new List<string>();
@@ -177,7 +154,6 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
     public static List<DeadLetterMetadata> ReadMetadata(SqliteStoreConnection connection)
     {
         var metadata = new List<DeadLetterMetadata>();
-        if (!connection.HasTable("set_aside")) return metadata;
         using var row = connection.PrepareOnce("SELECT name, topic, position, key, cause FROM set_aside");
         while (row.Step())
         {
@@ -191,7 +167,6 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
     private static List<DeadLetterSummary> ReadSummaries(SqliteStoreConnection connection, DeadLetterQuery query)
     {
         var summaries = new List<DeadLetterSummary>();
-        if (!connection.HasTable("set_aside")) return summaries;
         var reason = query.Detail switch
         {
             < DeadLetterDetail.Reason => "''",
@@ -200,7 +175,7 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
             _ => "reason",
         };
         using var row = connection.PrepareOnce(
-            $"SELECT id, {reason}, attempts, ticks, {LastTicks(connection)}, length(record), number, position, key, "
+            $"SELECT id, {reason}, attempts, ticks, {LastTicks}, length(record), number, position, key, "
             + "cause FROM set_aside WHERE name = ?1 AND topic = ?2"
             + (query.Message is null ? "" : " AND substr(id, 1, 16) = ?3"));
         row.Set(1, query.Name!).Set(2, query.Topic ?? "");
@@ -226,13 +201,6 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         DateTimeOffset TimeIn(int column) =>
             new(Math.Clamp(row.Number(column), 0, DateTime.MaxValue.Ticks), TimeSpan.Zero);
     }
-
-    /// <summary>The SQL for the time of the last failure. Earlier releases neither add nor fill its column.</summary>
-    private static string LastTicks(SqliteStoreConnection connection) =>
-        HasLastTicks(connection) ? "ifnull(last_ticks, ticks)" : "ticks";
-
-    private static bool HasLastTicks(SqliteStoreConnection connection) =>
-        connection.Run("SELECT 1 FROM pragma_table_info('set_aside') WHERE name = 'last_ticks'") is not null;
 
     /// <summary>Returns true if the store has replicated state of a consumer group with the command's name.</summary>
     private static bool IsGroup(SqliteStoreConnection connection, DeadLetterCommand command)

@@ -6,36 +6,19 @@ namespace FloodActors.Store;
 /// Stores the compact records of tombstones that were evicted from the key table.
 /// <para>A special row with an all-zero key holds the highest version whose record has been dropped too.</para>
 /// </summary>
-/// <remarks>
-/// The table is created on first use. Earlier releases ignore it, so after a downgrade and an upgrade it holds only the
-/// records from before the downgrade.
-/// </remarks>
 internal sealed class EvictedTombstoneTable(SqliteStoreConnection connection)
 {
-    private const string Table =
-        """
-        CREATE TABLE IF NOT EXISTS past_removals (
-            key BLOB PRIMARY KEY, version INTEGER NOT NULL, author INTEGER NOT NULL, name TEXT NOT NULL,
-            stream TEXT NOT NULL) WITHOUT ROWID
-        """;
-
     /// <summary>The minimum number of excess rows that are deleted at once.</summary>
     private const int MinSlack = 4096;
 
     private long _count;
-    private bool _exists; // a rollback can undo the table's creation
 
     /// <summary>Reloads the cached state from the file.</summary>
-    public void Refresh()
-    {
-        _exists = connection.HasTable("past_removals");
-        _count = _exists ? connection.Run("SELECT count(*) FROM past_removals") ?? 0 : 0;
-    }
+    public void Refresh() => _count = connection.Run("SELECT count(*) FROM past_removals") ?? 0;
 
     /// <summary>Loads all records, oldest first.</summary>
     public static IReadOnlyList<EvictedTombstone> Load(SqliteStoreConnection connection)
     {
-        if (!connection.HasTable("past_removals")) return [];
         var (tombstones, authors) = (new List<EvictedTombstone>(), new HashSet<Origin>());
         using var row = connection.PrepareOnce(
             "SELECT key, version, author, name, stream FROM past_removals ORDER BY version");
@@ -56,8 +39,6 @@ internal sealed class EvictedTombstoneTable(SqliteStoreConnection connection)
     public void Write(IReadOnlyList<EvictedTombstone> tombstones, int max)
     {
         if (tombstones.Count == 0) return;
-        if (!_exists) connection.Run(Table);
-        _exists = true;
         var add = connection.Cached("INSERT OR REPLACE INTO past_removals VALUES (?, ?, ?, ?, ?)");
         Span<byte> key = stackalloc byte[MessageId.Size];
         foreach (var tombstone in tombstones)
@@ -77,7 +58,6 @@ internal sealed class EvictedTombstoneTable(SqliteStoreConnection connection)
     }
 
     /// <summary>Estimates the table's size. Random inserts leave about a third of each page empty.</summary>
-    public static long BytesIn(SqliteStoreConnection connection) => connection.HasTable("past_removals")
-        ? connection.Run("SELECT ifnull(sum(length(name) + length(stream) + 45), 0) * 3 / 2 FROM past_removals") ?? 0
-        : 0;
+    public static long BytesIn(SqliteStoreConnection connection) =>
+        connection.Run("SELECT ifnull(sum(length(name) + length(stream) + 45), 0) * 3 / 2 FROM past_removals") ?? 0;
 }

@@ -4,24 +4,15 @@ using FloodActors.Storage;
 namespace FloodActors.Store;
 
 /// <summary>Stores the latest value or tombstone of each key.</summary>
-/// <remarks>
-/// Scheduled messages have a second table, which is created on first use. An earlier release ignores that table, so
-/// after a rollback they cannot displace the application's keys.
-/// </remarks>
+/// <remarks>Scheduled messages have a second table of the same shape.</remarks>
 internal sealed class KeyedValueTables(SqliteStoreConnection connection)
 {
-    private const string ScheduledTable = """
-        CREATE TABLE IF NOT EXISTS scheduled (
-            change INTEGER PRIMARY KEY, name BLOB NOT NULL UNIQUE, id BLOB NOT NULL, record BLOB NOT NULL)
-        """;
-
     private readonly MessageGroupWriter _group = new();
 
     /// <summary>Selects the columns change, name, id and record of all keys, in the order of their changes.</summary>
     public static PreparedSqliteStatement SelectAll(SqliteStoreConnection connection) => connection.PrepareOnce(
         "SELECT change, name, id, record FROM keys "
-        + (connection.HasTable("scheduled") ? "UNION ALL SELECT change, name, id, record FROM scheduled " : "")
-        + "ORDER BY change");
+        + "UNION ALL SELECT change, name, id, record FROM scheduled ORDER BY change");
 
     public static List<StoredKeyedValue> Load(SqliteStoreConnection connection, IPayloadDecoder? decoder)
     {
@@ -38,11 +29,10 @@ internal sealed class KeyedValueTables(SqliteStoreConnection connection)
 
     public void Write(WriteBatch writeBatch)
     {
-        var hasTable = false;
         if (writeBatch.ReplacesAllKeys)
         {
             connection.Run("DELETE FROM keys");
-            if (connection.HasTable("scheduled")) connection.Run("DELETE FROM scheduled");
+            connection.Run("DELETE FROM scheduled");
         }
         foreach (var name in writeBatch.DeletedKeys)
             Prepare(name, "DELETE FROM keys WHERE name = ?", "DELETE FROM scheduled WHERE name = ?").Run();
@@ -55,12 +45,7 @@ internal sealed class KeyedValueTables(SqliteStoreConnection connection)
                 .Set(2, change).Set(3, _group.Ids).Set(4, _group.Finish()).Run();
         }
 
-        PreparedSqliteStatement Prepare(byte[] name, string forKey, string forScheduled)
-        {
-            if (!ReservedTopics.IsScheduledKey(name)) return connection.Cached(forKey).Set(1, name);
-            if (!hasTable) connection.Run(ScheduledTable);
-            hasTable = true;
-            return connection.Cached(forScheduled).Set(1, name);
-        }
+        PreparedSqliteStatement Prepare(byte[] name, string forKey, string forScheduled) =>
+            connection.Cached(ReservedTopics.IsScheduledKey(name) ? forScheduled : forKey).Set(1, name);
     }
 }

@@ -10,8 +10,8 @@ namespace FloodActors.Store;
 /// <remarks>
 /// Until a rule first creates a gap, every gap is a loss and nothing is recorded. From then on, <c>facts</c> holds
 /// <c>deleted_before</c>, below which everything is lost; <c>lost:POSITION</c>, the number of lost messages in the gap
-/// that ends at that position; and <c>log_end</c>, if the log ends with unstored messages. An earlier release records
-/// nothing, so its losses appear to be caused by a rule.
+/// that ends at that position; and <c>log_end</c>, if the log ends with unstored messages. Earlier builds recorded
+/// nothing, so their losses appear to be caused by a rule.
 /// </remarks>
 internal sealed class LogGapTable(SqliteStoreConnection connection)
 {

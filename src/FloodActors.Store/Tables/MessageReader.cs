@@ -20,7 +20,7 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
     private readonly ClockRegressionIndex _clockRegressions = new(connection);
     private readonly LogGapTable _gaps = new(connection);
     private readonly PreparedSqliteStatement _ids = connection.Prepare("SELECT ids FROM messages WHERE first = ?");
-    private readonly PreparedSqliteStatement _content = MessageRowWriter.PrepareRead(connection);
+    private readonly PreparedSqliteStatement _content = connection.Prepare(MessageRowWriter.ReadQuery);
     private readonly PreparedSqliteStatement _times = connection.Prepare(
         "SELECT first, count, last_ticks FROM messages WHERE first <= ? ORDER BY first DESC LIMIT 1");
 

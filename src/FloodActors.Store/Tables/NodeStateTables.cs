@@ -75,7 +75,7 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
             Progress = connection.BlobFact("progress"),
             ResumePoints = connection.BlobFact("resume_points"),
             PeerPositions = connection.BlobFact("peers"),
-            // The messages that an earlier release has stored keep the ages in its retention clock.
+            // The messages that an earlier build has stored keep the ages in its retention clock.
             AgeClock = connection.BlobFact("uptime_ages"),
             RetentionClockSnapshot = connection.BlobFact("ages"),
             SummarySnapshot = ReadSummary(connection),
@@ -110,17 +110,13 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
 
     private static byte[]? ReadSummary(SqliteStoreConnection connection)
     {
-        if (!connection.HasTable("log_summary")) return null;
         using var row = connection.PrepareOnce("SELECT snapshot FROM log_summary");
         return row.Step() ? row.Bytes(0).ToArray() : null;
     }
 
     // The snapshot has its own table, because a large value in facts would slow down every lookup there.
-    private void WriteSummary(byte[] snapshot)
-    {
-        connection.Run("CREATE TABLE IF NOT EXISTS log_summary (id INTEGER PRIMARY KEY, snapshot BLOB NOT NULL)");
+    private void WriteSummary(byte[] snapshot) =>
         connection.Cached("INSERT OR REPLACE INTO log_summary VALUES (1, ?)").Set(1, snapshot).Run();
-    }
 
     private void Begin(in LogEpoch epoch)
     {

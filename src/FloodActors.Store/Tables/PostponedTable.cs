@@ -9,21 +9,14 @@ namespace FloodActors.Store;
 /// writes only the row of its postponed message. Retention then moves the messages behind that one here instead of
 /// deleting them, and each row is deleted when the offset passes it.
 /// </summary>
-/// <remarks>The table is created on first use. Names are stored without their prefix.</remarks>
+/// <remarks>Names are stored without their prefix.</remarks>
 internal sealed class PostponedTable(SqliteStoreConnection connection)
 {
-    private const string Table =
-        """
-        CREATE TABLE IF NOT EXISTS postponed (
-            name TEXT NOT NULL, topic TEXT NOT NULL, position INTEGER NOT NULL, bytes INTEGER NOT NULL,
-            state TEXT NOT NULL, id BLOB NOT NULL, record BLOB NOT NULL, UNIQUE (name, topic, position))
-        """;
-
     private const string InRange = "FROM postponed WHERE name = ? AND topic = ? AND position >= ? AND position < ?";
 
     private readonly MessageGroupWriter _group = new();
 
-    /// <summary>The estimated size of all rows. The table may not exist while this is zero.</summary>
+    /// <summary>The estimated size of all rows.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Reads a page of copies in log order. The entries' reasons hold the writer's state.</summary>
@@ -31,26 +24,23 @@ internal sealed class PostponedTable(SqliteStoreConnection connection)
         SqliteStoreConnection connection, string name, string? topic, LogRangeQuery range, IPayloadDecoder? decoder)
     {
         var (found, defects, next) = (new List<DeadLetterEntry>(), new List<string>(), range.From);
-        if (connection.HasTable("postponed"))
+        using var row = connection.PrepareOnce($"SELECT position, state, id, record {InRange} ORDER BY position");
+        row.Set(1, name).Set(2, topic ?? "").Set(3, range.From).Set(4, range.Before);
+        for (var bytes = 0L; bytes < range.MaxBytes && row.Step(); next = row.Number(0) + 1)
         {
-            using var row = connection.PrepareOnce($"SELECT position, state, id, record {InRange} ORDER BY position");
-            row.Set(1, name).Set(2, topic ?? "").Set(3, range.From).Set(4, range.Before);
-            for (var bytes = 0L; bytes < range.MaxBytes && row.Step(); next = row.Number(0) + 1)
+            if (IntegrityCheck.DeadLetterDefectOf(name, topic, row.Bytes(2), row.Bytes(3)) is not null)
             {
-                if (IntegrityCheck.DeadLetterDefectOf(name, topic, row.Bytes(2), row.Bytes(3)) is not null)
-                {
-                    defects.Add($"The copy of the postponed message at position {row.Number(0)} is damaged.");
-                    continue;
-                }
-                var reader = new MessageGroupReader(SeenSet.NoPosition, row.Bytes(2), row.Bytes(3));
-                reader.Next();
-                var message = reader.ToMessage(decoder, position: row.Number(0));
-                found.Add(new DeadLetterEntry(name, topic, DeadLetterKey.Of(message), DeadLetterCause.Failed)
-                {
-                    Message = message, Reason = row.Text(1),
-                });
-                bytes += message.AccountedSize;
+                defects.Add($"The copy of the postponed message at position {row.Number(0)} is damaged.");
+                continue;
             }
+            var reader = new MessageGroupReader(SeenSet.NoPosition, row.Bytes(2), row.Bytes(3));
+            reader.Next();
+            var message = reader.ToMessage(decoder, position: row.Number(0));
+            found.Add(new DeadLetterEntry(name, topic, DeadLetterKey.Of(message), DeadLetterCause.Failed)
+            {
+                Message = message, Reason = row.Text(1),
+            });
+            bytes += message.AccountedSize;
         }
         return new LogRangePage(range.From, next) { DeadLetters = new DeadLetterPage(found) { Defects = defects } };
     }
@@ -73,8 +63,7 @@ internal sealed class PostponedTable(SqliteStoreConnection connection)
     }
 
     /// <summary>Reloads the cached state from the file.</summary>
-    public void Refresh() =>
-        Bytes = connection.HasTable("postponed") ? connection.Run("SELECT sum(bytes) FROM postponed") ?? 0 : 0;
+    public void Refresh() => Bytes = connection.Run("SELECT sum(bytes) FROM postponed") ?? 0;
 
     /// <summary>Returns true for a durable subscription that waits for a postponed message.</summary>
     public bool Covers(string name, string topic) =>
@@ -103,7 +92,7 @@ internal sealed class PostponedTable(SqliteStoreConnection connection)
     public List<FloodMessage> ReadUncopied(string name, string topic, long offset, long first)
     {
         var messages = new List<FloodMessage>();
-        using var row = connection.PrepareOnce(MessageRowWriter.ReadQuery(connection));
+        using var row = connection.PrepareOnce(MessageRowWriter.ReadQuery);
         if (!row.Set(1, first).Step()) return messages;
         var reader = new MessageGroupReader(first, row.Bytes(0), row.Bytes(1), numbers: row.Bytes(2));
         while (reader.Next())
@@ -118,7 +107,6 @@ internal sealed class PostponedTable(SqliteStoreConnection connection)
     public void Write(string name, string topic, FloodMessage message, string state)
     {
         Delete(name, topic, message.Position, message.Position + 1);
-        if (Bytes == 0) connection.Run(Table);
         _group.Begin(SeenSet.NoPosition);
         _group.Add(message);
         var bytes = TopicRetentionWatermarks.SizeOf(message) + PostponedCopies.RowBytes;

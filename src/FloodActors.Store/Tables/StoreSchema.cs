@@ -28,8 +28,10 @@ internal static class StoreSchema
     /// subscribers  offsets of durable subscriptions; an empty topic means all topics
     /// set_aside    dead-letter queues: see <see cref="SubscriberTables"/>
     /// past_removals  evicted tombstones: see <see cref="EvictedTombstoneTable"/>
+    /// missed       how many unhandled messages retention has deleted, for each durable subscription
+    /// postponed    copies of postponed messages: see <see cref="PostponedTable"/>
     /// </code>
-    /// `changed` is a write counter that orders rows by their last update.
+    /// `changed` is a write counter that orders rows by their last update. See also <see cref="AddedTables"/>.
     /// </summary>
     private static readonly string[] s_tables =
     [

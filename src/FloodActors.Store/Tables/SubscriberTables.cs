@@ -11,12 +11,6 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     private const string NoRoomForCopy = "Retention deleted this message from the log while it waited behind a "
         + "postponed one, and the space for copies was full. Retry it, unless the handler has received it from memory.";
 
-    private const string MissedTable =
-        """
-        CREATE TABLE IF NOT EXISTS missed (
-            name TEXT NOT NULL, topic TEXT NOT NULL, count INTEGER NOT NULL, PRIMARY KEY (name, topic)) WITHOUT ROWID
-        """;
-
     private readonly DeadLetterTable _deadLetters = new(connection);
     private readonly PreparedSqliteStatement _behind =
         connection.Prepare("SELECT name, topic, position, key_change FROM subscribers WHERE position < ?");
@@ -39,11 +33,8 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
                 row.Text(0), DeadLetterTable.TopicIn(row, 1), row.Number(2), row.Number(3), row.Number(4)));
         }
         var missed = new List<SubscriptionMissedMessageCount>();
-        if (connection.HasTable("missed"))
-        {
-            using var gone = connection.PrepareOnce("SELECT name, topic, count FROM missed");
-            while (gone.Step()) missed.Add(new(gone.Text(0), DeadLetterTable.TopicIn(gone, 1), gone.Number(2)));
-        }
+        using var gone = connection.PrepareOnce("SELECT name, topic, count FROM missed");
+        while (gone.Step()) missed.Add(new(gone.Text(0), DeadLetterTable.TopicIn(gone, 1), gone.Number(2)));
         return node with
         {
             Subscribers = subscribers, Missed = missed,
@@ -115,8 +106,7 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     public void Refresh()
     {
         _missed.Clear();
-        _mayHaveMissed = connection.HasTable("missed");
-        _deadLetters.Refresh();
+        _mayHaveMissed = connection.Run("SELECT 1 FROM missed LIMIT 1") is not null;
         Postponed.Refresh();
         _waiting = (-1, "", "", -1);
     }
@@ -197,7 +187,6 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
 
     private void AddMissed(string name, string topic, long count, bool hasDeadLetters = false)
     {
-        if (_mayHaveMissed || _missed.Count == 0) connection.Run(MissedTable);
         _mayHaveMissed = true;
         using var add = connection.PrepareOnce(
             "INSERT INTO missed VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET count = count + excluded.count");

@@ -44,7 +44,7 @@ public sealed class StoreFileFormatTests : StoreTestBase
     }
 
     [Fact]
-    public void New_files_have_the_same_schema_as_the_sample_file()
+    public void New_files_have_the_tables_of_the_sample_file_unchanged_and_otherwise_only_the_added_ones()
     {
         Open().Dispose();
         Assert.Equal(Tables(Path.Combine(s_formats, $"{StoreSchema.Version}.db")), Tables(File));
@@ -54,9 +54,9 @@ public sealed class StoreFileFormatTests : StoreTestBase
             using var connection = new SqliteStoreConnection(
                 $"{new Uri(file).AbsoluteUri}?immutable=1", SqliteOpenMode.ReadOnly);
             var tables = new StringBuilder();
-            // The table of numbers is an addition that earlier releases ignore: see MessageNumberTests.
             using var row = connection.PrepareOnce(
-                "SELECT name, ifnull(sql, '') FROM sqlite_schema WHERE name NOT LIKE '%message_numbers' ORDER BY name");
+                "SELECT name, ifnull(sql, '') FROM sqlite_schema WHERE name != 'delete_message_numbers' AND tbl_name "
+                + $"NOT IN ('{string.Join("','", AddedTablesTests.Names)}') ORDER BY name");
             while (row.Step()) tables.Append(row.Text(0)).Append(": ").AppendLine(row.Text(1));
             return tables.ToString();
         }

@@ -9,11 +9,10 @@ namespace FloodActors.Store.Tests;
 public sealed class EvictedTombstoneTableTests : StoreTestBase
 {
     [Fact]
-    public void Records_survive_a_restart_even_in_a_file_of_an_earlier_release()
+    public void Records_survive_a_restart()
     {
         using (var disk = Open())
         {
-            // The table does not exist yet, as in a file created by an earlier release.
             disk.Write(new WriteBatch { Keys = [new SampleData(1).Key("t", "k")] });
             Assert.Empty(disk.Load().EvictedTombstones);
             disk.Write(new WriteBatch { EvictedTombstones = [Tombstone(2, 20), Tombstone(1, 10)] });

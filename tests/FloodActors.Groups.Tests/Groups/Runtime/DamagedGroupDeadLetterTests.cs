@@ -49,8 +49,6 @@ public sealed class DamagedGroupDeadLetterTests : InFolder
         using var connection = new SqliteConnection($"Data Source={node.Flood.Settings.StorePath};Pooling=False");
         connection.Open();
         using var command = connection.CreateCommand();
-        command.CommandText = "SELECT 1 FROM sqlite_schema WHERE name = 'set_aside'";
-        if (command.ExecuteScalar() is null) return 0;
         command.CommandText = "UPDATE set_aside SET record = substr(record, 1, 12)";
         return command.ExecuteNonQuery();
     }
