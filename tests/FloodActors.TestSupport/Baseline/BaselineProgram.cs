@@ -18,8 +18,8 @@ public static class BaselineProgram
               <packageSources><add key="baseline" value="{await Baseline.PackagesAsync()}" /></packageSources>
             </configuration>
             """);
-        var references = packages.Select(package => package.Split('/')).Select(parts =>
-            $"""<PackageReference Include="{parts[0]}" Version="{parts.ElementAtOrDefault(1) ?? Baseline.Version}" />""");
+        var references = packages.Select(package => $"{package}/{Baseline.Version}".Split('/'))
+            .Select(parts => $"""<PackageReference Include="{parts[0]}" Version="{parts[1]}" />""");
         await File.WriteAllTextAsync(Path.Combine(folder, "Baseline.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk">
               <PropertyGroup>
