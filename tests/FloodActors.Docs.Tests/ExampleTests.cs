@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using System.Text.RegularExpressions;
+using FloodActors.Compatibility;
 using Microsoft.AspNetCore.Builder;
 
 namespace FloodActors.Docs.Tests;
@@ -7,97 +7,25 @@ namespace FloodActors.Docs.Tests;
 /// <summary>
 /// Compiles and runs the documentation's C# straight from the pages; see <see cref="DocExampleProgram"/>.
 /// </summary>
-public sealed partial class ExampleTests
+public sealed class ExampleTests
 {
-    private static readonly List<string> s_testedCode =
-        [.. Sources("tests").Concat(Sources("samples")).Select(File.ReadAllText).Select(Normalize)];
+    private static readonly ManualExamples s_examples = new(Repository.Root);
 
-    /// <summary>The READMEs whose code is one function, each with a program that calls the function.</summary>
-    private static readonly Dictionary<string, string> s_callers = new()
-    {
-        ["src/FloodActors.EntityFrameworkCore/README.md"] = """
-            var builder = WebApplication.CreateBuilder(args);
-            builder.Configuration["Flood:Store:Path"] = "data/flood.db";
-            FloodActors.Hosting.FloodNodeHosting.AddFloodNode(
-                builder.Services, builder.Configuration.GetSection("Flood"));
-            builder.Services.AddDbContext<ShopDb>(options => options.UseSqlite("Data Source=shop.db"));
-            builder.Services.AddFloodOutbox<ShopDb>();
-            await using var app = builder.Build();
-            using var scope = app.Services.CreateScope();
-            var db = scope.ServiceProvider.GetRequiredService<ShopDb>();
-            db.Database.EnsureCreated();
-            await PlaceAsync(new Order(17), db, scope.ServiceProvider.GetRequiredService<IFloodOutbox>());
-            Console.WriteLine(db.Set<FloodOutboxMessage>().Single().Topic); // prints: orders
-            app.Run();
-
-            record Order(int Id);
-
-            class ShopDb(DbContextOptions<ShopDb> options) : DbContext(options)
-            {
-                protected override void OnModelCreating(ModelBuilder model) => model.AddFloodOutbox().Entity<Order>();
-            }
-            """,
-        ["src/FloodActors.FusionCache/README.md"] = """
-            var builder = WebApplication.CreateBuilder(args);
-            AddCache(builder.Services, builder.Configuration);
-            await using var app = builder.Build();
-            await app.StartAsync();
-            var cache = app.Services.GetRequiredService<ZiggyCreatures.Caching.Fusion.IFusionCache>();
-            Console.WriteLine(cache.HasBackplane); // prints: True
-            await app.WaitForShutdownAsync();
-            """,
-        ["src/FloodActors.PubSub/README.md"] = """
-            using var system = ActorSystem.Create("shop", @"
-                akka.actor.provider = cluster
-                akka.remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }");
-            var cluster = Akka.Cluster.Cluster.Get(system);
-            await cluster.JoinAsync(cluster.SelfAddress);
-            Announce(system, system.ActorOf<Printer>()); // prints: EUR 1.09
-            Console.ReadLine();
-
-            class Printer : ReceiveActor
-            {
-                public Printer() => ReceiveAny(Console.WriteLine);
-            }
-            """,
-        ["src/FloodActors.SignalR/README.md"] = """
-            var builder = WebApplication.CreateBuilder(args);
-            AddChat(builder);
-            await using var app = builder.Build();
-            await app.StartAsync();
-            var hubs = app.Services.GetRequiredService<Microsoft.AspNetCore.SignalR.HubLifetimeManager<ChatHub>>();
-            await hubs.SendAllAsync("message", ["hello"]);
-            Console.WriteLine(hubs.GetType().Assembly.GetName().Name); // prints: FloodActors.SignalR
-            await app.WaitForShutdownAsync();
-
-            class ChatHub : Microsoft.AspNetCore.SignalR.Hub;
-            """,
-    };
-
-    public static TheoryData<string> Pages =>
-    [
-        .. MarkdownPageReader.Pages().Except([TutorialTests.Page, SeveralServicesGuideTests.Page, .. s_callers.Keys])
-            .Where(page => BlocksToRun(page).Any(block => block.Language == "csharp")),
-    ];
-
-    public static TheoryData<string> FunctionPages => [.. s_callers.Keys];
+    public static TheoryData<string> Pages => [.. s_examples.Pages];
 
     [Theory]
     [MemberData(nameof(Pages))]
-    public async Task Examples_compile_and_print_what_the_page_says(string page)
-    {
-        var examples = DocExampleProgram.Assemble(BlocksToRun(page));
-        Assert.NotEmpty(examples);
-        await Task.WhenAll(examples.Select(example => Task.Run(() => DocExampleRunner.RunAsync(example))));
-    }
+    public Task Examples_compile_and_print_what_the_page_says(string page) => s_examples.RunAsync(page);
 
-    [Theory]
-    [MemberData(nameof(FunctionPages))]
-    public Task Function_in_a_README_works_when_a_program_calls_it(string page)
+    [BaselineFact]
+    [Trait("Tier", "Integration")]
+    [Trait("Stage", "Compatibility")]
+    public async Task Examples_of_the_baseline_run_unchanged_with_the_current_build()
     {
-        var function = MarkdownPageReader.Blocks(page).Single(block => block.Language == "csharp").Text;
-        var program = MarkdownPageReader.Parse($"```csharp\n{function}\n{s_callers[page]}\n```");
-        return Task.Run(() => DocExampleRunner.RunAsync(DocExampleProgram.Assemble(program).Single()));
+        var examples = new ManualExamples(await Baseline.SourceAsync());
+
+        Assert.Contains("README.md", examples.Pages);
+        await Assert.AllAsync(examples.Pages, examples.RunAsync);
     }
 
     [Fact]
@@ -147,24 +75,4 @@ public sealed partial class ExampleTests
         await run.WaitAsync(otherHost.Lifetime.ApplicationStopping);
         Assert.False(otherHost.Lifetime.ApplicationStopping.IsCancellationRequested);
     }
-
-    /// <summary>Returns a page's blocks, without the C# that it quotes from another test or from a sample.</summary>
-    private static IEnumerable<CodeBlock> BlocksToRun(string page) =>
-        MarkdownPageReader.Blocks(page).Where(block => block.Language != "csharp" || !IsTested(Normalize(block.Text)));
-
-    private static bool IsTested(string code) =>
-        s_testedCode.Exists(source => source.Contains(code, StringComparison.Ordinal));
-
-    private static IEnumerable<string> Sources(string folder)
-    {
-        var path = Repository.PathOf(folder);
-        return Directory.GetFiles(path, "*.cs").Concat(Directory.GetDirectories(path)
-            .Where(inner => Path.GetFileName(inner) is not ("bin" or "obj" or "node_modules")).SelectMany(Sources));
-    }
-
-    /// <summary>Removes using directives and white space, which differ between a page and a test.</summary>
-    private static string Normalize(string code) => Layout().Replace(code, "");
-
-    [GeneratedRegex(@"^using [\w.]+;|\s", RegexOptions.Multiline)]
-    private static partial Regex Layout();
 }

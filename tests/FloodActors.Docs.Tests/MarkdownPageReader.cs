@@ -9,14 +9,14 @@ internal sealed record CodeBlock(string Language, string Text, int Line);
 /// <summary>Reads the code blocks of the repository's Markdown pages.</summary>
 internal static partial class MarkdownPageReader
 {
-    /// <summary>Returns the paths of the manual's pages and the READMEs, relative to the repository.</summary>
-    public static IEnumerable<string> Pages() =>
-        Directory.GetDirectories(Repository.PathOf("src")).Append(Repository.Root)
+    /// <summary>Returns the paths of the manual's pages and the READMEs, relative to a checkout's root.</summary>
+    public static IEnumerable<string> Pages(string root) =>
+        Directory.GetDirectories(Path.Combine(root, "src")).Append(root)
             .SelectMany(folder => Directory.GetFiles(folder, "README.md"))
-            .Concat(Directory.GetFiles(Repository.PathOf("docs"), "*.md", SearchOption.AllDirectories))
-            .Select(path => Path.GetRelativePath(Repository.Root, path).Replace('\\', '/')).Order();
+            .Concat(Directory.GetFiles(Path.Combine(root, "docs"), "*.md", SearchOption.AllDirectories))
+            .Select(path => Path.GetRelativePath(root, path).Replace('\\', '/')).Order();
 
-    /// <param name="page">The page's path, relative to <see cref="Repository.Root"/>.</param>
+    /// <param name="page">The page's path, which is absolute or relative to <see cref="Repository.Root"/>.</param>
     public static IReadOnlyList<CodeBlock> Blocks(string page) => Parse(File.ReadAllText(Repository.PathOf(page)));
 
     public static IReadOnlyList<CodeBlock> Parse(string markdown)

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
+using FloodActors.Compatibility;
 using FloodActors.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Xunit.Abstractions;
@@ -21,11 +22,18 @@ public sealed partial class SeveralServicesGuideTests(ITestOutputHelper log) : I
     private readonly List<TutorialTerminal> _started = [];
 
     [ToolFact("curl", needsLinux: true)]
-    public async Task Three_services_with_their_own_classes_ship_only_paid_orders_also_after_one_is_killed()
+    public Task Three_services_with_their_own_classes_ship_only_paid_orders_also_after_one_is_killed() =>
+        FollowAsync(File.ReadAllText(Repository.PathOf(Page)));
+
+    [BaselineFact, Trait("Stage", "Compatibility")]
+    public async Task Services_of_the_baseline_run_unchanged_with_the_current_build() =>
+        await FollowAsync(File.ReadAllText(Path.Combine(await Baseline.SourceAsync(), Page)));
+
+    private async Task FollowAsync(string page)
     {
         var ports = new ConcurrentDictionary<string, int>();
-        var blocks = MarkdownPageReader.Parse(Port().Replace(
-            File.ReadAllText(Repository.PathOf(Page)), port => $"{ports.GetOrAdd(port.Value, _ => FreePort.Next())}"));
+        var blocks = MarkdownPageReader.Parse(
+            Port().Replace(page, port => $"{ports.GetOrAdd(port.Value, _ => FreePort.Next())}"));
         var commands = blocks.Single(block => block.Language == "sh").Text.TrimEnd().Split('\n');
         Build(blocks, commands[..^1]);
         var (ordering, payments, shipping) = (Start("Ordering"), Start("Payments"), Start("Shipping"));

@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
+using FloodActors.Compatibility;
 using Xunit.Abstractions;
 
 namespace FloodActors.Docs.Tests;
@@ -24,30 +25,11 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
     private string _lastOutput = "";
 
     [ToolFact("curl", needsLinux: true)]
-    public async Task Every_step_prints_what_the_tutorial_says()
-    {
-        // The last section needs other machines.
-        var page = File.ReadAllText(Repository.PathOf(Page));
-        page = page[..page.IndexOf("## Run on several machines", StringComparison.Ordinal)];
-        var ports = new ConcurrentDictionary<string, int>();
-        page = Port().Replace(page, port => $"{ports.GetOrAdd(port.Value, _ => FreePort.Next())}");
+    public Task Every_step_prints_what_the_tutorial_says() => FollowTutorialAsync(Repository.Root);
 
-        foreach (var block in MarkdownPageReader.Parse(page))
-        {
-            if (block.Language == "json") _workspace.WriteSettings(block.Text);
-            else if (block.Text.Contains("[Fact]")) _workspace.BuildTest(block.Text);
-            else if (block.Language == "csharp") _program.Add(block);
-            else if (block.Language == "text") await ExpectOutputAsync(block.Text);
-            else foreach (var line in block.Text.TrimEnd().Split('\n')) await FollowAsync(line);
-        }
-
-        await FollowIncidentGuideAsync(ports["4053"]);
-        await StopBothAsync();
-        // No restart and no other instance may have repeated a line.
-        Assert.NotEmpty(_expectedLines);
-        foreach (var (line, count) in _expectedLines.CountBy(line => line))
-            Assert.Equal((line, count), (line, _started.Sum(terminal => terminal.Count(line))));
-    }
+    [BaselineFact, Trait("Stage", "Compatibility")]
+    public async Task Tutorial_of_the_baseline_works_unchanged_with_the_current_build() =>
+        await FollowTutorialAsync(await Baseline.SourceAsync());
 
     public Task InitializeAsync() => Task.CompletedTask;
 
@@ -61,9 +43,34 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
         _workspace.Dispose();
     }
 
-    private async Task FollowIncidentGuideAsync(int node)
+    private async Task FollowTutorialAsync(string root)
     {
-        var commands = MarkdownPageReader.Blocks("docs/guides/incidents.md")
+        // The last section needs other machines.
+        var page = File.ReadAllText(Path.Combine(root, Page));
+        page = page[..page.IndexOf("## Run on several machines", StringComparison.Ordinal)];
+        var ports = new ConcurrentDictionary<string, int>();
+        page = Port().Replace(page, port => $"{ports.GetOrAdd(port.Value, _ => FreePort.Next())}");
+
+        foreach (var block in MarkdownPageReader.Parse(page))
+        {
+            if (block.Language == "json") _workspace.WriteSettings(block.Text);
+            else if (block.Text.Contains("[Fact]")) _workspace.BuildTest(block.Text);
+            else if (block.Language == "csharp") _program.Add(block);
+            else if (block.Language == "text") await ExpectOutputAsync(block.Text);
+            else foreach (var line in block.Text.TrimEnd().Split('\n')) await FollowAsync(line);
+        }
+
+        await FollowIncidentGuideAsync(root, ports["4053"]);
+        await StopBothAsync();
+        // No restart and no other instance may have repeated a line.
+        Assert.NotEmpty(_expectedLines);
+        foreach (var (line, count) in _expectedLines.CountBy(line => line))
+            Assert.Equal((line, count), (line, _started.Sum(terminal => terminal.Count(line))));
+    }
+
+    private async Task FollowIncidentGuideAsync(string root, int node)
+    {
+        var commands = MarkdownPageReader.Blocks(Path.Combine(root, "docs/guides/incidents.md"))
             .SelectMany(block => block.Text.TrimEnd().Split('\n')).Select(line => line.Split('#')[0]);
         var isResumed = false;
         foreach (var command in commands)
