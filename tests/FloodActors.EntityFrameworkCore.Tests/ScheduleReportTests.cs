@@ -82,7 +82,8 @@ public sealed class ScheduleReportTests(ITestOutputHelper output) : OutboxTest
     private async Task<ChildProcess> StartBaselineAsync(Instance peer)
     {
         var cli = await Baseline.CliAsync();
-        string[] command = [cli, "run", "--port", "0", "--store", $"{Folder}/old.db", "--peer", $"127.0.0.1:{peer.Port}"];
+        string[] command =
+            [cli, "run", "--port", "0", "--store", $"{Folder}/old.db", "--peer", $"127.0.0.1:{peer.Port}"];
         var start = new ProcessStartInfo("dotnet", command) { WorkingDirectory = Folder };
         var process = new ChildProcess(start, output.WriteLine, output.WriteLine);
         await Eventually.HoldsAsync(async () => (await peer.Flood.StatsAsync()).Peers == 1, "the nodes are linked");

@@ -69,7 +69,8 @@ internal sealed partial class Recorder(Recording recording, IHost host, Script s
         };
         if (hasSequenceIds) return recording;
 
-        var soon = now.AddSeconds(15);
+        // The host must have started by then, also on a busy machine.
+        var soon = now.AddSeconds(30);
         recording.RecurringJobs.Add(new("backup", YearlyAt(soon), soon) { HasRun = true });
         recording.RecurringJobs.Add(new("report", YearlyAt(recording.WhileDown), recording.WhileDown));
         // An override lives only in the store.

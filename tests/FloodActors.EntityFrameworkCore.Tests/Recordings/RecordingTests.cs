@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.IO.Compression;
 using FloodActors.Jobs;
 using Xunit.Abstractions;
@@ -21,19 +20,19 @@ public sealed class RecordingTests(ITestOutputHelper output) : InFolder
         CheckAsync(Path.Combine(s_recordings, name));
 
     /// <summary>With <c>FLOOD_RECORD=NAME</c>, this test adds its recordings to the repository.</summary>
-    [Theory, InlineData(""), InlineData("killed"), InlineData("sequence"), InlineData("kept")]
+    [Theory, InlineData(""), InlineData("killed-sequence"), InlineData("kept")]
     [Trait("Tier", "Integration")]
     public async Task Data_of_the_current_build_opens_whole_and_its_unfinished_work_runs_once(string variant)
     {
         var (data, recorded) = (Path.Combine(Folder, "data"), Path.Combine(Folder, "current"));
         Directory.CreateDirectory(data);
-        var start = new ProcessStartInfo("dotnet", [typeof(Recorder).Assembly.Location, Recorder.Name, data, variant]);
-        await using var recorder = new ChildProcess(start, output.WriteLine, output.WriteLine);
-        Assert.Equal(variant != "killed", await recorder.WaitForExitAsync() == 0);
+        string[] command = [typeof(Recorder).Assembly.Location, Recorder.Name, data, .. variant.Split('-')];
+        await using var recorder = new ChildProcess(new("dotnet", command), output.WriteLine, output.WriteLine);
+        Assert.Equal(!command.Contains("killed"), await recorder.WaitForExitAsync() == 0);
 
         File.Move(Path.Combine(data, Recorder.ExpectedFile), $"{recorded}.json");
         // The ballast and SQLite's shared memory hold no data.
-        string[] omitted = variant == "kept" ? ["shop-1.db*"] : ["*-reserve", "*-shm", "*-lock"];
+        string[] omitted = variant == "kept" ? ["shop-1.db*"] : ["*-reserve", "*-shm"];
         foreach (var file in omitted.SelectMany(pattern => Directory.GetFiles(data, pattern))) File.Delete(file);
         await ZipFile.CreateFromDirectoryAsync(data, $"{recorded}.zip");
         await CheckAsync(recorded);

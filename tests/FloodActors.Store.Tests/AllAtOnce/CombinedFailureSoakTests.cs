@@ -9,7 +9,8 @@ namespace FloodActors.Store.Tests.AllAtOnce;
 
 /// <summary>
 /// A soak test that combines crashes, power failures, application upgrades and rollbacks (including to the
-/// baseline's library), handler failures and database outages. At the end, every node must have handled every durable order.
+/// baseline's library), handler failures and database outages. At the end, every node must have handled every durable
+/// order.
 /// </summary>
 /// <remarks>
 /// <c>FLOOD_SOAK=60 dotnet test tests/FloodActors.Store.Tests --filter AllAtOnce</c> runs for 60 minutes, and
