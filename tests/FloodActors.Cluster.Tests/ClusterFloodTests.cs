@@ -66,7 +66,7 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
 
         var again = ClusterFlood.Get(nodes[0].System);
         Assert.NotSame(nodes[0].Clustered, again);
-        await again.Flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
+        await again.Flood.WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
         // The other member may dial this node before this node has chosen its neighbours.
         await Eventually.HoldsAsync(
             async () => (await again.ViewAsync()).Neighbours.Count > 0, "the restarted flood has a neighbour");
@@ -135,7 +135,7 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
         foreach (var node in new[] { a, b, c }) node.Cluster.Join(a.Address);
         var everywhere = new[] { a, b, c }.Select(n => ClusterFlood.Get(n.System)).ToList();
         await Eventually.Holds(() => a.Links == 1 && b.Links == 1, "the two members with the role are connected");
-        foreach (var flood in everywhere) await flood.Flood.WhenConnected(2).WaitAsync(Eventually.DefaultTimeout);
+        foreach (var flood in everywhere) await flood.Flood.WhenConnectedAsync(2).WaitAsync(Eventually.DefaultTimeout);
         await a.Flood.AppendAsync("price");
         await everywhere[2].Flood.AppendAsync("news");
         await Eventually.Holds(() => b.Texts.Contains("price"), "b has the price");
@@ -174,7 +174,7 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
         foreach (var node in nodes) node.Cluster.Join(nodes[0].Address);
         await Eventually.Holds(() => nodes.All(n => n.CountUp == nodes.Count), "all members are up");
         var floods = nodes[..3];
-        foreach (var node in floods) await node.Flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
+        foreach (var node in floods) await node.Flood.WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
         foreach (var node in floods) await node.Flood.AppendAsync(node.Name);
         await Eventually.Holds(() => floods.All(n => n.Texts.Count == 3), "every node has all messages");
         await Eventually.HoldsAsync(

@@ -76,7 +76,7 @@ public sealed class ForwardingTests
         using var inbox = Inbox.Create(node.System);
         using var cancellation = new CancellationTokenSource();
         await node.Flood.Topic<Order>("orders").SubscribeAsync(inbox.Receiver);
-        await node.Flood.Topic<Order>("orders").RemoveAsync("key");
+        await node.Flood.Topic<Order>("orders").RemoveKeyAsync("key");
         var removal = (TopicMessage<Order>)await inbox.ReceiveAsync(Eventually.DefaultTimeout);
         var context = new MessageContext<Order>(new Order(7), removal.Message)
         {

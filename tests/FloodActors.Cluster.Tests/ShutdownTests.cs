@@ -69,13 +69,12 @@ public sealed class ShutdownTests
         await using var staying = ClusterNode.Start("staying");
         await staying.Cluster.JoinAsync(staying.Address);
         await LinkAsync(staying, leaving);
-        leaving.System.WithExtension<FloodExtension, FloodExtensionProvider>().DeferLeave(
-            leaving.Flood, CoordinatedShutdown.PhaseClusterExitingDone, async () =>
-            {
-                await Eventually.Holds(() => staying.Cluster.State.Members.Count == 1, "the member is removed");
-                await Task.WhenAll(staying.Clustered.ViewAsync(), leaving.Clustered.ViewAsync());
-                await leaving.Flood.AppendAsync("last");
-            });
+        FloodExtension.Of(leaving.System).SetFinalFlush(leaving.Flood, async () =>
+        {
+            await Eventually.Holds(() => staying.Cluster.State.Members.Count == 1, "the member is removed");
+            await Task.WhenAll(staying.Clustered.ViewAsync(), leaving.Clustered.ViewAsync());
+            await leaving.Flood.AppendAsync("last");
+        });
 
         await ShutDownAsync(leaving);
 

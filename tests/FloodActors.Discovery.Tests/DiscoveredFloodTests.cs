@@ -32,7 +32,7 @@ public sealed class DiscoveredFloodTests
         foreach (var system in systems) system.Settings.InjectTopLevelFallback(services);
         var floods = systems.Select(DiscoveredFlood.Get).ToList();
 
-        foreach (var found in floods) await found.Flood.WhenConnected(2).WaitAsync(Limit);
+        foreach (var found in floods) await found.Flood.WhenConnectedAsync(2).WaitAsync(Limit);
         await floods[0].Flood.AppendAsync("found you");
         foreach (var found in floods)
             await Eventually.HoldsAsync(async () => await Has(found.Flood, "found you"),
@@ -85,7 +85,7 @@ public sealed class DiscoveredFloodTests
         foreach (var system in systems) registry.Register(AddressOf(system));
         var floods = systems.Select(s => DiscoveredFlood.Start(s, configureDiscovery: d =>
             d with { Method = "scripted", ServiceName = registry.Name })).ToList();
-        foreach (var found in floods) await found.Flood.WhenConnected().WaitAsync(Limit);
+        foreach (var found in floods) await found.Flood.WhenConnectedAsync().WaitAsync(Limit);
         // The other node may dial this node before its own first lookup has finished.
         await Eventually.HoldsAsync(
             async () => (await floods[0].ViewAsync()).Addresses.Count > 0, "the first lookup has succeeded");

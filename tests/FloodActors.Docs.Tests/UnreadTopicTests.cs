@@ -68,7 +68,7 @@ public sealed class UnreadTopicTests : InFolder
         await using var consumer = Node("consumer", "orders, clicks: keep-count = 1");
         await JoinAndStopGroupAsync(publisher, consumer);
         await Eventually.HoldsAsync(
-            async () => await publisher.Flood.SubscribersAsync() is [{ Name: "$group:shipping" }],
+            async () => await publisher.Flood.Store.ListSubscriptionsAsync() is [{ Name: "$group:shipping" }],
             "the publisher's store follows the group");
 
         await using var member = await ReturnAfterClicksAsync(publisher, consumer);

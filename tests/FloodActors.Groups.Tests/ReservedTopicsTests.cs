@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using Akka.Actor.Dsl;
 
 namespace FloodActors.Groups.Tests;
 
@@ -12,8 +13,13 @@ public sealed class ReservedTopicsTests : InFolder
         await using var first = new DurableNode("first", Folder) { Validator = validator }.Start();
         await using var second = new DurableNode("second", Folder, first) { Validator = validator }.Start();
         var delivered = new ConcurrentQueue<FloodMessage>();
-        await first.Flood.Listen(
-            new FloodCallbacks { OnChange = delivered.Enqueue, OnDrop = delivered.Enqueue }, replay: true);
+        var listener = first.System.ActorOf(actor =>
+        {
+            actor.Receive<MessageReceived>((received, _) => delivered.Enqueue(received.Message));
+            actor.Receive<MessageAppended>((appended, _) => delivered.Enqueue(appended.Message));
+            actor.Receive<MessageDropped>((dropped, _) => delivered.Enqueue(dropped.Message));
+        });
+        await first.Flood.SubscribeAsync(listener, replay: true);
         var handled = new ConcurrentQueue<int>();
         foreach (var node in new[] { first, second })
             await node.Orders.ConsumeAsync("billing", async order =>

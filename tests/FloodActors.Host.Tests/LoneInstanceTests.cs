@@ -13,11 +13,11 @@ public sealed class LoneInstanceTests : InFolder
         var (otherSystem, other) = Start("other");
         Assert.IsType<Connected>(await last.ConnectAsync(other.Actor));
         await last.WhenCaughtUpAsync();
-        var isLast = new TaskCompletionSource();
-        await last.ListenAsync(new FloodCallbacks { OnDisconnect = (_, _) => isLast.TrySetResult() });
+        var isLast = last.EventsAsync().OfType<PeerDisconnected>().FirstAsync().AsTask();
+        await last.StatsAsync(); // the node has now seen the subscription
         await other.LeaveAsync();
         await otherSystem.Terminate();
-        await isLast.Task;
+        await isLast;
 
         Assert.True((await last.StatsAsync()).IsCaughtUp);
         // The append asks for two replicas. It would wait for a day unless the node gives up because it has no peers.
@@ -34,15 +34,14 @@ public sealed class LoneInstanceTests : InFolder
     {
         var (firstSystem, first) = Start("node");
         var flags = first.Topic("flags", FloodCodec.Text);
-        var brief = new AppendOptions { Key = "brief", Lifetime = TimeSpan.FromSeconds(2) };
-        await flags.AppendAsync("on", brief).OrThrow();
-        await flags.AppendAsync("on", brief with { Key = "long", Lifetime = TimeSpan.FromDays(1) }).OrThrow();
+        await flags.SetKeyAsync("brief", "on", TimeSpan.FromSeconds(2));
+        await flags.SetKeyAsync("long", "on", TimeSpan.FromDays(1));
         await flags.AppendAsync("on", key: "for good").OrThrow();
         await first.LeaveAsync();
         await firstSystem.Terminate();
 
         var (secondSystem, second) = Start("node");
-        await using var map = await second.Topic("flags", FloodCodec.Text).LatestMapAsync();
+        await using var map = await second.Topic("flags", FloodCodec.Text).MapAsync();
         var isOver = new TaskCompletionSource();
         map.Changed += change =>
         {

@@ -46,8 +46,9 @@ public sealed class TopicProcessTests
         var reader = Flood.Start(reading, configure: s => s with { NodeName = "reader" });
         Assert.IsType<Connected>(await reader.ConnectAsync(line.Last.Address));
         var late = reader.Topic("prices", PriceJson.Default.Price);
-        await line.Last.Until("the reader has all keys", async () => (await late.LatestAsync()).Count == 20);
-        Assert.All(await late.LatestAsync(), m => Assert.Equal((m.Key, "writer"), (m.Value.Symbol, m.Origin)));
+        await line.Last.Until("the reader has all keys", async () => (await late.ReadMapAsync()).Count == 20);
+        Assert.All(await late.ReadMapAsync(), pair => Assert.Equal(pair.Key, pair.Value.Symbol));
+        Assert.All(await late.KeyedMessagesAsync(), m => Assert.Equal("writer", m.Origin));
         await reader.LeaveAsync();
     }
 

@@ -20,7 +20,7 @@ internal sealed class PriceReader : ReceiveActor
         ReceiveAny(_ => { }); // the other events
     }
 
-    protected override void PreStart() => _flood.Subscribe(Self);
+    protected override void PreStart() => _flood.SubscribeAsync(Self);
 }
 
 internal sealed class PricesOnlyValidator : IFloodValidator
@@ -66,11 +66,11 @@ internal sealed class BillingSubscriberService(Flood flood, IServiceScopeFactory
 {
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
-        await using var billing = await flood.Topic<Order>("orders").ListenAsync("billing", async order =>
+        await using var billing = await flood.Topic<Order>("orders").SubscribeAsync(async order =>
         {
             await using var scope = scopes.CreateAsyncScope(); // with a database context of its own, say
             await scope.ServiceProvider.GetRequiredService<StallingInvoiceWriter>().Write(order.Value, stoppingToken);
-        });
+        }, new() { DurableName = "billing" }, stoppingToken);
         await Task.Delay(Timeout.Infinite, stoppingToken);
     }
 }

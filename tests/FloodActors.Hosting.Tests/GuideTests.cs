@@ -86,7 +86,7 @@ public sealed class GuideTests
         Assert.NotNull(await host.Services.GetRequiredService<IRequiredActor<PriceReader>>().GetAsync());
 
         var store = new InMemoryTextStore();
-        await flood.Listen(new FloodCallbacks { OnMessageAsync = async message => await store.Save(message.AsText()) });
+        await flood.SubscribeAsync<string>("prices", async price => await store.Save(price.Value));
         await host.StopAsync();
     }
 
@@ -120,7 +120,7 @@ public sealed class GuideTests
         using var host = Start(services => services.AddHostedService<PriceLoggingService>(),
             $"127.0.0.1:{((ExtendedActorSystem)other).Provider.DefaultAddress.Port}");
         await host.StartAsync();
-        await peer.WhenConnected().WaitAsync(TimeSpan.FromMinutes(2));
+        await peer.WhenConnectedAsync().WaitAsync(TimeSpan.FromMinutes(2));
         await host.StopAsync();
         Assert.Equal("closing time", await text.Task.WaitAsync(TimeSpan.FromMinutes(2)));
         await other.Terminate();

@@ -103,7 +103,7 @@ public sealed class HostingTests
         foreach (var flood in new[] { "flood", "flood-prices" })
             Assert.IsType<Connected>(await caller.ConnectAsync($"akka.tcp://hosted@{AddressOf(host)}/system/{flood}")
                 .WaitAsync(Eventually.DefaultTimeout));
-        await host.Services.GetRequiredService<FloodHolderService>().Flood.WhenConnected()
+        await host.Services.GetRequiredService<FloodHolderService>().Flood.WhenConnectedAsync()
             .WaitAsync(Eventually.DefaultTimeout);
         await host.StopAsync();
     }

@@ -27,8 +27,8 @@ public sealed class InjectedMapTests
         await topic.AppendAsync(2, "changed");
         await topic.AppendAsync(3, "new");
         await topic.AppendAsync(Undecodable, "damaged");
-        await topic.RemoveAsync("removed");
-        await topic.RemoveAsync("blocker");
+        await topic.RemoveKeyAsync("removed");
+        await topic.RemoveKeyAsync("blocker");
         var (single, all) = (await map.GetValueOrDefaultAsync("new"), await map.GetAllAsync());
         var (count, whileBehind) = (all.Count, Describe(all));
         codec.Release();

@@ -46,7 +46,7 @@ public sealed class StoreTests : InFolder
                 .AddSingleton(folder).AddScoped<StallingInvoiceWriter>().AddHostedService<BillingSubscriberService>());
             var flood = host.Services.GetRequiredService<Flood>();
             await Eventually.HoldsAsync(
-                async () => (await flood.SubscribersAsync()).Count == 1, "the service has subscribed");
+                async () => (await flood.Store.ListSubscriptionsAsync()).Count == 1, "the service has subscribed");
             if (run == 0)
                 for (var number = 0; number < 3; number++) await flood.Topic<Order>("orders").AppendAsync(new(number));
             await Eventually.Holds(() => folder.Begun.Count == run + 2, "the handler has started the expected orders");

@@ -12,8 +12,8 @@ public sealed class StoredLogReadTests : InFolder
         await using var node = Node("a", s => s with { Capacity = 50, MessageId = MessageIdMode.Sequence });
         var even = node.Flood.Topic("even", FloodCodec.Text);
         for (var i = 0; i < 5000; i++)
-            if (i % 2 == 0) even.Append($"{i}");
-            else node.Flood.Append($"{i}");
+            if (i % 2 == 0) await even.AppendAsync($"{i}");
+            else await node.Append($"{i}");
         await node.Flood.Topic("even", FloodCodec.Text).AppendAsync("a value of a key", key: "k");
 
         var all = await Read(node.Flood.ReadAsync());

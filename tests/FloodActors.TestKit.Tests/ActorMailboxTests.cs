@@ -29,7 +29,7 @@ public sealed class ActorMailboxTests() : LongTimeoutTestKit(Mailboxes)
 
         await OverflowAsync(topic, actor => hasOptions
             ? topic.SubscribeAsync(actor, new SubscriptionOptions { Start = StartPosition.Oldest })
-            : topic.Subscribe(actor, replay: true));
+            : topic.SubscribeAsync(actor, replay: true));
 
         await topic.PublishAsync("later");
         await AwaitConditionAsync(() => Task.FromResult(_received.Last() is TopicMessage<string> { Value: "later" }));
@@ -54,29 +54,11 @@ public sealed class ActorMailboxTests() : LongTimeoutTestKit(Mailboxes)
         for (var i = 0; i < 50; i++) await topic.PublishAsync($"{i}");
         Func<Task> work = () => _received.Count == 3 ? throw new IOException() : Task.CompletedTask;
 
-        await topic.Subscribe(
+        await topic.SubscribeAsync(
             Sys.ActorOf(Behind("backoff", Props.Create(() => new Recorder(_received, work)))), replay: true);
 
         await AwaitConditionAsync(() => Task.FromResult(Handled + Skipped == 50));
         Assert.InRange(Skipped, 1, 16);
-    }
-
-    [Fact]
-    public async Task Durable_subscription_dead_letters_the_messages_that_overflow_the_mailbox()
-    {
-        await using var network =
-            await FloodNetwork.InOneSystemAsync(Sys, Topology.Line(2), new FloodNetworkOptions { Stores = true });
-        var topic = network[0].Flood.Topic<string>("news");
-
-        await OverflowAsync(topic, async actor =>
-        {
-            // Only stored messages are delivered, and the first batch must be larger than the mailbox.
-            await topic.Flood.AppendAsync("marker", DurabilityLevel.OnDisk);
-            await topic.SubscribeAsync("audit", actor, replay: true);
-        });
-
-        await (await network.RestartAsync(0)).Flood.Topic<string>("news").SubscribeAsync("audit", Sys.ActorOf(Gated()));
-        await AwaitConditionAsync(() => Task.FromResult(Handled == 50));
     }
 
     [Theory]

@@ -39,7 +39,7 @@ public sealed class FloodNetworkTests(ITestOutputHelper output) : LongTimeoutTes
         await using var network = await FloodNetwork.InOneSystemAsync(
             Sys, Topology.Line(3), s => s with { ListenerDispatcher = "one-thread" });
         Sys.Dispatchers.Lookup("one-thread").Schedule(release.Wait);
-        Assert.Null(network[0].Flood.Append("not told yet"));
+        _ = network[0].Flood.AppendAsync("not told yet");
         var converged = network.AwaitConvergenceAsync();
         var all = network.AwaitMessagesAsync(1);
         await AwaitConditionAsync(async () => (await network[2].Flood.StatsAsync()).Delivered == 1);

@@ -63,11 +63,11 @@ public sealed class FloodProbeTests() : LongTimeoutTestKit(SteadyScheduler.Hocon
         var got = await probes.ExpectAsync(price => price.Rate == 3);
         Assert.Equal(("node", "prices", null), (got.Origin, got.Topic, got.Key));
 
-        var told = new ConcurrentQueue<TopicMessage<Price>>();
-        await using var listening = await floods.Listen(told.Enqueue);
+        var told = new ConcurrentQueue<MessageContext<Price>>();
+        await using var listening = await floods.OnEachAsync(told.Enqueue);
         probes.Send(new Price("coffee", 5));
         await AwaitConditionAsync(() => Task.FromResult(told.Count == 1));
-        Assert.Equal((new Price("coffee", 5), "probe"), (told.First().Value, told.First().Origin));
+        Assert.Equal((new Price("coffee", 5), "probe"), (told.First().Value, told.First().Message.Origin));
         Assert.Single((await flood.DataAsync()).Messages, message => message.Origin == "probe");
     }
 
@@ -78,19 +78,20 @@ public sealed class FloodProbeTests() : LongTimeoutTestKit(SteadyScheduler.Hocon
         var probe = FloodProbe.Create(this);
         await probe.ConnectAsync(flood);
         var (floods, probes) = (flood.Topic<Price>("prices"), probe.Topic<Price>("prices"));
+        await using var map = await floods.MapAsync();
         for (var rate = 1; rate <= 3; rate++)
         {
             await floods.AppendAsync(new Price("tea", rate), key: "tea");
             await probes.ExpectAsync(price => price.Rate == rate, key: "tea");
             probes.Send(new Price("tea", -rate), key: "tea");
-            await AwaitConditionAsync(async () => (await floods.LatestAsync("tea"))!.Value.Rate == -rate);
+            await AwaitConditionAsync(() => Task.FromResult(map.GetValueOrDefault("tea")?.Rate == -rate));
         }
-        await floods.RemoveAsync("tea");
+        await map.RemoveAsync("tea");
         await probes.ExpectRemovalAsync("tea");
         probes.Send(new Price("tea", 9), key: "tea");
-        await AwaitConditionAsync(async () => await floods.LatestAsync("tea") is not null);
+        await AwaitConditionAsync(async () => await floods.KeyedMessageAsync("tea") is not null);
         probes.Remove("tea");
-        await AwaitConditionAsync(async () => await floods.LatestAsync("tea") is null);
+        await AwaitConditionAsync(async () => await floods.KeyedMessageAsync("tea") is null);
     }
 
     [Fact]

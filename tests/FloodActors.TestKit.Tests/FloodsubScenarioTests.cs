@@ -75,7 +75,7 @@ public sealed class FloodsubScenarioTests : LongTimeoutTestKit
         await network.AwaitMessagesAsync(1);
         await network.UnlinkAsync(0, 1);
         await network[0].Flood.AppendAsync("meanwhile");
-        await network[2].Flood.WhenConnected();
+        await network[2].Flood.WhenConnectedAsync();
         await network.LinkAsync(0, 1);
         await network[0].Flood.AppendAsync("after");
         await network.AwaitMessagesAsync(3);

@@ -20,18 +20,16 @@ public sealed class LossNoticeTests : LongTimeoutTestKit
         var (source, far) = (network[0].Flood.Topic<int>("cache"), network[2].Flood.Topic<int>("cache"));
         await source.AppendAsync(-1);
         await network.AwaitMessagesAsync(1);
-        ConcurrentQueue<FloodEvent> ofListener = new(), ofLoop = new();
-        await using var listener = await far.ListenAsync(_ => { }, ofListener.Enqueue);
+        ConcurrentQueue<FloodEvent> ofLoop = new();
         await using var loop = far.MessagesAsync(replay: true, ofLoop.Enqueue).GetAsyncEnumerator();
         Assert.True(await loop.MoveNextAsync());
         var actor = CreateTestProbe(network[2].System);
         await using var subscription = await network[2].Flood.Topic<int>("quiet").SubscribeAsync(actor.Ref);
-        ConcurrentQueue<FloodEvent> ofHandler = new(), ofPattern = new(), ofAsyncListener = new(), ofLateLoop = new();
+        ConcurrentQueue<FloodEvent> ofHandler = new(), ofPattern = new(), ofLateLoop = new();
         await using var handler = await far.SubscribeAsync(
             _ => Task.CompletedTask, new SubscriptionOptions { OnMessagesLost = ofHandler.Enqueue });
         await using var pattern = await network[2].Flood.SubscribeAsync<int>(
             "quiet.*", _ => Task.CompletedTask, new SubscriptionOptions { OnMessagesLost = ofPattern.Enqueue });
-        await using var asyncListener = await far.ListenAsync(_ => Task.CompletedTask, ofAsyncListener.Enqueue);
         var actorWithOptions = CreateTestProbe(network[2].System);
         await using var withOptions = await network[2].Flood.Topic<int>("quiet")
             .SubscribeAsync(actorWithOptions.Ref, new SubscriptionOptions());
@@ -46,7 +44,7 @@ public sealed class LossNoticeTests : LongTimeoutTestKit
         await AwaitConditionAsync(() => Task.FromResult(
             new IEnumerable<FloodEvent>[]
             {
-                network[1].Events, network[2].Events, ofListener, ofLoop, ofHandler, ofPattern, ofAsyncListener,
+                network[1].Events, network[2].Events, ofLoop, ofHandler, ofPattern,
             }.All(events => events.Contains(notice))));
         await actor.ExpectMsgAsync(notice, TimeSpan.FromMinutes(2));
         await actorWithOptions.ExpectMsgAsync(notice, TimeSpan.FromMinutes(2));
@@ -72,7 +70,7 @@ public sealed class LossNoticeTests : LongTimeoutTestKit
             var late = Flood.Start(Sys, new FloodCallbacks(), settings => settings with { NodeName = name }, name);
             var received = new ConcurrentDictionary<string, bool>();
             await using var listener = await late.Topic<string>("chat")
-                .ListenAsync(message => { received[message.Value] = message.PublishedBeforeStart; });
+                .OnEachAsync(context => received[context.Value] = context.Message.PublishedBeforeStart);
             var value = $"new for {name}";
             await source.AppendAsync(value);
 

@@ -169,7 +169,7 @@ public sealed class NodeLifecycleTests : LongTimeoutTestKit
         await network.KillAsync(1);
         await flags.SetAsync("removed", true);
         await flags.RemoveAsync("removed");
-        await flags.Topic.AppendAsync(true, new AppendOptions { Key = "expired", Lifetime = TimeSpan.FromSeconds(1) });
+        await flags.SetAsync("expired", true, new() { TimeToLive = TimeSpan.FromSeconds(1) });
         await AwaitConditionAsync(async () => (await network[0].Flood.DataAsync()).Latest.Count == 0);
 
         await network.RestartAsync(1);

@@ -21,7 +21,7 @@ public sealed class ResubscriptionTests : LongTimeoutTestKit
 
         await topic.Flood.Topic<string>("numbers").PublishAsync("not a number");
         await probe.ExpectMsgAsync("second");
-        await topic.RemoveAsync("key");
+        await topic.RemoveKeyAsync("key");
         await probe.ExpectMsgAsync<object>(
             message => message is TopicMessage<int> { IsRemoval: true } or MessageContext<int> { Message.Key: "key" });
         if (name is not null) probe.Reply(Status.Success.Instance);

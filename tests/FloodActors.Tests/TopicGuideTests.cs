@@ -5,6 +5,7 @@ using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using FloodActors;
+using FloodActors.Tests;
 using FloodActors.Tests.Actors;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
@@ -96,8 +97,8 @@ public sealed partial class TopicGuideTests
             ("msgpack", "The codec 'msgpack' cannot read it as Guides.Price: "),
             ("protobuf", "The codec 'protobuf' cannot read it as Google.Protobuf.WellKnownTypes.Struct: "));
 
-        Task Read<T>(string name, IFloodCodec<T> codec) => reader.Flood.Topic("prices", codec).Listen(
-            _ => { }, happened => errors.Enqueue((name, Assert.IsType<MessageUndecodable>(happened).Reason)));
+        Task Read<T>(string name, IFloodCodec<T> codec) => reader.Flood.Topic("prices", codec).OnEachAsync(
+            _ => { }, new() { OnUndecodable = refused => errors.Enqueue((name, refused.Reason)) });
 
         Task WaitForErrors(params (string Reader, string Reason)[] expected) => Eventually.Holds(
             () => expected.All(error => errors.Any(reported =>
@@ -109,10 +110,8 @@ public sealed partial class TopicGuideTests
     }
 
     [Fact]
-    public async Task Documentation_samples_for_keyed_values_and_validators_run_correctly()
+    public async Task Validator_sample_sets_the_limits()
     {
-        await using var node = TestNode.Start("node");
-        await ReadLatest(node.Flood.Topic("prices", AppJson.Default.Price), new Price("EUR/USD", 1.09m));
         using var system = ActorSystem.Create("flood", "akka { loglevel = OFF, stdout-loglevel = OFF }");
         Limit(system);
         Assert.IsType<FloodLimits>(Flood.Get(system).Settings.Validator);
@@ -124,9 +123,9 @@ public sealed partial class TopicGuideTests
     {
         await using var node = TestNode.Start("node");
         var (orders, quotes) = (new ConcurrentQueue<Order>(), new ConcurrentQueue<object>());
-        await node.Flood.Topic("orders", FloodCodec.Json<Order>()).ListenAsync(m => orders.Enqueue(m.Value));
+        await node.Flood.Topic("orders", FloodCodec.Json<Order>()).OnEachAsync(m => orders.Enqueue(m.Value));
         await node.Flood.Topic("quotes", StrictJson.Default.Quote)
-            .ListenAsync(m => quotes.Enqueue(m.Value), quotes.Enqueue);
+            .OnEachAsync(m => quotes.Enqueue(m.Value), new() { OnUndecodable = quotes.Enqueue });
 
         await node.Flood.Topic("orders", FloodCodec.Json<OldOrder>()).AppendAsync(new OldOrder("Ada", 3)).OrThrow();
         await node.Flood.Topic("quotes", FloodCodec.Json<OldQuote>()).AppendAsync(new OldQuote("EUR/USD")).OrThrow();
@@ -135,20 +134,6 @@ public sealed partial class TopicGuideTests
         Assert.Equal(new Order("Ada", 3, "main"), Assert.Single(orders));
         Assert.Contains("desk", Assert.IsType<MessageUndecodable>(Assert.Single(quotes)).Reason,
             StringComparison.OrdinalIgnoreCase);
-    }
-
-    [Fact]
-    public async Task Documentation_samples_for_MayRepeat_and_LatestMapAsync_run_correctly()
-    {
-        await using var node = TestNode.Start("node");
-        await Repeat(node.Flood, node.Flood.Topic("notes", FloodCodec.Text));
-        await Repeat(node.Flood, node.Flood.Topic("notes", FloodCodec.Text));
-        Assert.Equal(4, (await node.Flood.StatsAsync()).LogCount);
-        var prices = node.Flood.Topic("prices", AppJson.Default.Price);
-        await prices.AppendAsync(new Price("EUR/USD", 1.09m), key: "EUR/USD");
-        var used = new List<Price>();
-        await KeepMap(prices, used.Add);
-        Assert.Equal([new Price("EUR/USD", 1.09m)], used);
     }
 
     [Fact]
@@ -168,35 +153,6 @@ public sealed partial class TopicGuideTests
 
     private static FloodSettings Allow(FloodSettings settings) =>
         settings.AllowObjects(types => types.Add<Price>().Add<List<Price>>());
-
-    private static async Task ReadLatest(FloodTopic<Price> prices, Price expected)
-    {
-        await prices.AppendAsync(new Price("EUR/USD", 1.09m), key: "EUR/USD");
-        var latest = await prices.LatestAsync("EUR/USD");              // or LatestAsync() for all keys
-        await prices.RemoveAsync("EUR/USD");
-
-        Assert.Equal(expected, latest!.Value);
-        Assert.True((await prices.LatestAsync("EUR/USD")) is null or { IsRemoval: true });
-    }
-
-    private static async Task Repeat(Flood flood, FloodTopic<string> notes)
-    {
-        var orders = flood.Topic("orders", AppJson.Default.Price).MayRepeat();   // each append is a message of its own
-        await notes.AppendAsync("ping", new AppendOptions { MayRepeat = true }); // or for one append
-        await flood.AppendAsync(FloodPayload.Text("ping").MayRepeat());          // or without a topic
-
-        Assert.Equal("orders", orders.Name);
-        var flags = flood.Topic("flags", FloodCodec.Text);
-        await flags.AppendAsync("on", new AppendOptions { Key = "beta", Lifetime = TimeSpan.FromHours(1) });
-        Assert.Equal(TimeSpan.FromHours(1), (await flags.LatestAsync("beta"))!.Message.Lifetime);
-    }
-
-    private static async Task KeepMap(FloodTopic<Price> prices, Action<Price> Use)
-    {
-        await using var rates = await prices.LatestMapAsync();         // complete: waits until the node has caught up
-        rates.Changed += change => Console.WriteLine(change);          // EUR/USD = ..., or: EUR/USD was removed
-        if (rates.TryGetValue("EUR/USD", out var price)) Use(price);
-    }
 
     private static void Limit(ActorSystem system)
     {
@@ -220,7 +176,7 @@ public sealed partial class TopicGuideTests
         Assert.IsType<Connected>(await reader.Flood.ConnectAsync(writer.Address));
         var got = new ConcurrentQueue<object>();
         var topic = reader.Flood.Topic("prices", codec);
-        await topic.Listen(message => got.Enqueue(message.Value), got.Enqueue);
+        await topic.OnEachAsync(message => got.Enqueue(message.Value), new() { OnUndecodable = got.Enqueue });
         foreach (var value in values)
             Assert.IsType<Appended>(await writer.Flood.Topic("prices", codec).AppendAsync(value));
         await Eventually.Holds(() => got.Count >= values.Count, "all values have arrived");
@@ -228,9 +184,9 @@ public sealed partial class TopicGuideTests
 
         Assert.IsType<Appended>(await writer.Flood.Topic("prices", codec).AppendAsync(values[^1], key: "last"));
         await Eventually.HoldsAsync(
-            async () => await topic.LatestAsync("last") is not null, "the keyed value has arrived");
-        var latest = await topic.LatestAsync("last");
-        Assert.Equal((values[^1], codec.Name), (latest!.Value, latest.Message.Codec));
+            async () => await topic.KeyedMessageAsync("last") is not null, "the keyed value has arrived");
+        Assert.Equal(values[^1], (await topic.ReadMapAsync())["last"]);
+        Assert.Equal(codec.Name, (await topic.KeyedMessageAsync("last"))!.Codec);
     }
 
     private static string CollapseWhitespace(string code) => Whitespace().Replace(code, " ").Trim();

@@ -9,6 +9,7 @@ internal sealed class FloodDurableLog : IDurableMessageLog
 {
     private readonly ActorSystem _system;
     private readonly Flood _flood;
+    private readonly FloodTopic<byte[]> _messages;
 
     /// <param name="folder">The folder for the store file.</param>
     /// <param name="name">The name of the node and of its store file.</param>
@@ -21,6 +22,7 @@ internal sealed class FloodDurableLog : IDurableMessageLog
         {
             NodeName = name, StorePath = Path.Combine(folder, $"{name}.db"), Peers = peers,
         });
+        _messages = _flood.Topic("messages", FloodCodec.Bytes);
         var address = Systems.RemoteActorSystemFactory.AddressOf(_system);
         Address = $"{address.Host}:{address.Port}";
     }
@@ -29,7 +31,7 @@ internal sealed class FloodDurableLog : IDurableMessageLog
 
     public async Task Publish(byte[] message)
     {
-        var answer = await _flood.AppendAsync(FloodPayload.Bytes(message), DurabilityLevel.OnDisk);
+        var answer = await _messages.AppendAsync(message, DurabilityLevel.OnDisk);
         if (answer is not Appended { IsOnDisk: true })
             throw new InvalidOperationException($"The append is not durable: {answer}");
     }
@@ -37,12 +39,13 @@ internal sealed class FloodDurableLog : IDurableMessageLog
     public async Task Read(string name, Func<ReadOnlyMemory<byte>, bool> onMessage)
     {
         var ended = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await using var subscription = await _flood.Listen(name, Handle, replay: true);
+        await using var subscription = await _messages.SubscribeAsync(
+            Handle, new() { DurableName = name, Start = StartPosition.Oldest });
         await ended.Task;
 
-        Task Handle(FloodMessage message)
+        Task Handle(MessageContext<byte[]> message)
         {
-            if (!ended.Task.IsCompleted && !onMessage(message.Body)) ended.SetResult();
+            if (!ended.Task.IsCompleted && !onMessage(message.Value)) ended.SetResult();
             return Task.CompletedTask;
         }
     }

@@ -54,13 +54,12 @@ internal class FloodBenchmarkNode : IBenchmarkNode
 
     public void Publish(byte[] message)
     {
-        if (++_inGroup < AppendsPerGroup)
-        {
-            if (Append(message) is { } rejection) throw new InvalidOperationException(rejection.Message);
-            return;
-        }
+        var append = AppendAsync(message);
+        if (append is { IsCompleted: true, Result: Rejected rejected })
+            throw new InvalidOperationException(rejected.Rejection.Message);
+        if (++_inGroup < AppendsPerGroup) return;
         _inGroup = 0;
-        _pendingAppends.Enqueue(AppendAsync(message));
+        _pendingAppends.Enqueue(append);
         if (_pendingAppends.Count < 3) return;
         if (_pendingAppends.Dequeue().GetAwaiter().GetResult() is not Appended { IsNew: true } and var answer)
             throw new InvalidOperationException($"not appended: {answer}");
@@ -73,8 +72,6 @@ internal class FloodBenchmarkNode : IBenchmarkNode
     }
 
     public async ValueTask DisposeAsync() => await System.Terminate();
-
-    protected virtual FloodRejection? Append(byte[] message) => Flood.Append(FloodPayload.Bytes(message));
 
     protected virtual Task<AppendResult> AppendAsync(byte[] message) => Flood.AppendAsync(FloodPayload.Bytes(message));
 }

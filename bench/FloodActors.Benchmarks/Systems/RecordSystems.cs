@@ -34,11 +34,9 @@ internal sealed class TypedFloodBenchmarkNode(WorkerProcessSettings setup, ITest
 
     public override async Task Join(WorkerProcessSettings all)
     {
-        await Prices.Subscribe(System.ActorOf(Props.Create(() => new PriceSubscriberActor(receiver))));
+        await Prices.SubscribeAsync(System.ActorOf(Props.Create(() => new PriceSubscriberActor(receiver))));
         await base.Join(all);
     }
-
-    protected override FloodRejection? Append(byte[] message) => Prices.Append(Price.Of(message));
 
     protected override Task<AppendResult> AppendAsync(byte[] message) => Prices.AppendAsync(Price.Of(message));
 

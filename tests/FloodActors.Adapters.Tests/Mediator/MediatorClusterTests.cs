@@ -141,10 +141,9 @@ public sealed class MediatorClusterTests
         Assert.Equal(without.DeadLetters, FloodPubSub.Get(without).Mediator);
 
         var subscriber = await RecordingSubscriber.SubscribeAsync(second, Topic);
-        var arrived = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        await ClusterFlood.Get(first).Flood.ListenAsync(new FloodCallbacks { OnMessage = _ => arrived.TrySetResult() });
+        var arrived = ClusterFlood.Get(first).Flood.EventsAsync().OfType<MessageReceived>().FirstAsync().AsTask();
         FloodPubSub.Get(other).Mediator.Tell(new Publish(Topic, "for db"));
-        await arrived.Task.WaitAsync(Eventually.DefaultTimeout);
+        await arrived.WaitAsync(Eventually.DefaultTimeout);
         FloodPubSub.Get(first).Mediator.Tell(new Publish(Topic, "for web"));
         await subscriber.ExpectAsync("for web");
     }
@@ -185,12 +184,16 @@ public sealed class MediatorClusterTests
         var drops = new RecordingSubscriber(system);
         system.EventStream.Subscribe(drops.Ref, typeof(Dropped));
         var gate = new TaskCompletionSource();
-        await ClusterFlood.Get(system).Flood.ListenAsync(
-            new FloodCallbacks { OnEventAsync = _ => gate.Task });
+        var slowReader = ClusterFlood.Get(system).Flood.EventsAsync().AnyAsync(async (_, _) =>
+        {
+            await gate.Task;
+            return true;
+        });
 
         var megabyte = new byte[1 << 20];
         for (var i = 0; i < 100; i++) FloodPubSub.Get(system).Mediator.Tell(new Publish(Topic, megabyte));
         Assert.Contains("Publish more slowly", ((Dropped)(await drops.WaitAsync(1))[0]).Reason);
         gate.SetResult();
+        await slowReader;
     }
 }

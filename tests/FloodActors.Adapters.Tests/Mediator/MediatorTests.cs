@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Cluster.Tools.PublishSubscribe;
 using Akka.Event;
@@ -67,9 +66,8 @@ public sealed class MediatorTests(TwoMemberClusterFixture members) : IClassFixtu
     public async Task Burst_of_publications_is_batched_into_fewer_flood_messages()
     {
         var remote = await RecordingSubscriber.SubscribeAsync(members.B, _topic);
-        var topics = new ConcurrentQueue<string?>();
-        await using var listener = await ClusterFlood.Get(members.B).Flood.ListenAsync(
-            new FloodCallbacks { OnMessage = message => topics.Enqueue(message.Topic) });
+        var topics = ClusterFlood.Get(members.B).Flood.EventsAsync().OfType<MessageReceived>()
+            .Select(received => received.Message.Topic).TakeWhile(topic => topic != "end").ToListAsync().AsTask();
         // The whole burst is in the mailbox before the mediator runs, however the threads are scheduled.
         var mediator = (IInternalActorRef)_a;
         mediator.Suspend();
@@ -78,8 +76,7 @@ public sealed class MediatorTests(TwoMemberClusterFixture members) : IClassFixtu
         await remote.WaitAsync(3000);
 
         await ClusterFlood.Get(members.A).Flood.Topic<int>("end").PublishAsync(0);
-        await Eventually.Holds(() => topics.Contains("end"), "the listener has seen the whole burst");
-        Assert.InRange(topics.Count(topic => topic == "pubsub"), 1, 300);
+        Assert.InRange((await topics.WaitAsync(Timeout)).Count(topic => topic == "pubsub"), 1, 300);
     }
 
     [Fact]

@@ -32,7 +32,7 @@ internal sealed class ActorTraffic(ActorSystem system, Flood flood, string host)
         for (var number = 1; ; number++)
         {
             var message = $"{host} {number}";
-            foreach (var other in (await replicas.LatestAsync()).Select(entry => entry.Key!).Except([host]))
+            foreach (var other in (await replicas.KeyedMessagesAsync()).Select(entry => entry.Key!).Except([host]))
             {
                 Report.SentActorMessage(other, message);
                 system.ActorSelection($"akka.tcp://shop@{other}:{HostNameScenario.Port}/user/inbox").Tell(message);

@@ -30,8 +30,6 @@ internal sealed class Receiver(Subscriber subscriber)
         DurableName = subscriber.Form.Consumption == Consumption.Durable ? Name : null, OnMessagesLost = OnEvent,
     };
 
-    public SubscriberOptions EarlierOptions => new() { OnEvent = OnEvent };
-
     public FloodCallbacks Callbacks => new() { OnEventAsync = OnAny };
 
     public IActorRef Actor() => System.ActorOf(Props.Create<OrderActor>(this, false), Name);
@@ -91,9 +89,6 @@ internal sealed class Receiver(Subscriber subscriber)
 
     public Task OnTopicMessage(TopicMessage<OrderBody> message) => HandleAsync(message.Value, message.Message);
 
-    public void Handle(TopicMessage<OrderBody> message) =>
-        Report.Handled(Name, message.Value, message.Message.Headers, message.Message.IsLate);
-
     public Task OnJson(string json) => OnJson(json, []);
 
     /// <summary>Handles a value from a gateway. A stream also carries the values of other flows.</summary>
@@ -121,8 +116,6 @@ internal sealed class Receiver(Subscriber subscriber)
         {
             MessageContext<OrderBody> context => OnContext(context),
             TopicMessage<OrderBody> message => OnTopicMessage(message),
-            FloodDelivery<TopicMessage<OrderBody>> one => OnAny(one.Message),
-            FloodDelivery<FloodMessage> one => OnAny(one.Message),
             MessageReceived one => OnAny(one.Message),
             MessageAppended one => OnAny(one.Message),
             FloodMessage message when Decode(message) is { } body => HandleAsync(body, message),

@@ -77,7 +77,7 @@ internal static class ReplicaApplication
     private static async Task AnnounceAsync(FloodTopic<string> replicas, string name)
     {
         // MapAsync would wait for the initial sync, and so hide a readiness check that does not.
-        Report.Keys((await replicas.LatestAsync()).Select(entry => entry.Key!));
+        Report.Keys((await replicas.KeyedMessagesAsync()).Select(entry => entry.Key!));
         await replicas.AppendAsync(name, key: name).OrThrow();
         Report.Ready();
     }

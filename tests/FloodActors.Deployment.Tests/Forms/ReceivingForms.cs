@@ -35,16 +35,7 @@ internal static class ReceivingForms
         new Called(
             "Wildcard", to => to.Keep(to.Flood.SubscribeAsync<OrderBody>(to.Pattern, to.OnContext, to.Options)),
             StoppedByHost),
-        new Called("Subscribe(actor)", to => to.Keep(to.Topic.Subscribe(to.Actor())), Batched),
-        new Called("Listen(action)", to => to.Keep(to.Topic.Listen(to.Handle, to.OnEvent)), MayBeTold),
-        new Called("Listen(function)", to => to.Keep(to.Topic.Listen(to.OnTopicMessage, to.OnEvent)), MayBeTold),
-        new Called("ListenAsync(action)", to => to.Keep(to.Topic.ListenAsync(to.Handle, to.OnEvent)), MayBeTold),
-        new Called(
-            "ListenAsync(function)", to => to.Keep(to.Topic.ListenAsync(to.OnTopicMessage, to.OnEvent)), MayBeTold),
         .. OfAllTopics(
-            new("Listen(callbacks)", to => to.Keep(to.Flood.Listen(to.Callbacks)), MayBeTold),
-            new("ListenAsync(callbacks)", to => to.Keep(to.Flood.ListenAsync(to.Callbacks)), MayBeTold),
-            new("Subscribe(actor)", to => to.Keep(to.Flood.Subscribe(to.Actor())), MayBeTold | Batched),
             new("SubscribeAsync(actor)", to => to.Keep(to.Flood.SubscribeAsync(to.Actor())), MayBeTold | Batched),
             new("EventsAsync", to => to.Loop(to.Flood.EventsAsync(), to.OnAny), MayBeTold)),
     ];
@@ -54,21 +45,6 @@ internal static class ReceivingForms
     [
         Lambda, Class, ActorWithOptions with { Traits = None },
         new Called("PersistentActor", to => to.Keep(to.Topic.SubscribeAsync(to.PersistentActor(), to.Options))),
-        new Called("Listen", to => to.Keep(to.Topic.Listen(to.Name, to.OnTopicMessage, to.OnEvent))),
-        new Called("ListenAsync", to => to.Keep(to.Topic.ListenAsync(to.Name, to.OnTopicMessage, to.EarlierOptions))),
-        new Called("Subscribe", to => to.Keep(to.Topic.Subscribe(to.Name, to.Actor())), Batched),
-        new Called("SubscribeAsync", to => to.Keep(to.Topic.SubscribeAsync(to.Name, to.Actor())), Batched),
-        new Called("ReplyingActor", to => to.Keep(to.Topic.SubscribeAsync(to.Name, to.Replier(), to.EarlierOptions))),
-        new Called("MessagesAsync", to => to.Loop(to.Topic.MessagesAsync(to.Name, onEvent: to.OnEvent), to.OnAny)),
-        new Called("DeliveriesAsync", to => to.Loop(to.Topic.DeliveriesAsync(to.Name, to.EarlierOptions), to.OnAny)),
-        .. OfAllTopics(
-            new("Listen", to => to.Keep(to.Flood.Listen(to.Name, to.OnAny, to.OnEvent))),
-            new("ListenAsync", to => to.Keep(to.Flood.ListenAsync(to.Name, to.OnAny, to.EarlierOptions))),
-            new("Subscribe", to => to.Keep(to.Flood.Subscribe(to.Name, to.Actor())), Batched),
-            new("SubscribeAsync", to => to.Keep(to.Flood.SubscribeAsync(to.Name, to.Actor())), Batched),
-            new("ReplyingActor", to => to.Keep(to.Flood.SubscribeAsync(to.Name, to.Replier(), to.EarlierOptions))),
-            new("MessagesAsync", to => to.Loop(to.Flood.MessagesAsync(to.Name), to.OnAny), WarningOnly),
-            new("DeliveriesAsync", to => to.Loop(to.Flood.DeliveriesAsync(to.Name, to.EarlierOptions), to.OnAny))),
     ]);
 
     /// <summary>The members of a group. The first three are in the order of <see cref="HandlerKind"/>.</summary>

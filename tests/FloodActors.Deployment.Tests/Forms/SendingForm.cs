@@ -26,16 +26,14 @@ internal sealed record SendingForm(string Name, Func<Outgoing, Task> Send)
         {
             HasHeaders = true, NeedsHost = true,
         },
-        new("Append", one => OrThrow(one.Topic.Append(one.Body))),
         new("AppendAsync", one => one.Topic.AppendAsync(one.Body).OrThrow()),
-        new("AppendAsync(token)", one => one.Topic.MayRepeat().AppendAsync(one.Body, CancellationToken.None).OrThrow()),
+        new("AppendAsync(token)", one => one.Topic.AppendAsync(one.Body, CancellationToken.None).OrThrow()),
         new("AppendAsync(options)", one => one.Topic.AppendAsync(one.Body, one.AppendOptions).OrThrow())
         {
             HasHeaders = true,
         },
         OnDisk,
         .. WithoutTopic(
-            new("Append", one => OrThrow(one.Flood.Append(one.Payload))),
             new("AppendAsync", one => one.Flood.AppendAsync(one.Payload).OrThrow()),
             new("AppendAsync(token)", one => one.Flood.AppendAsync(one.Payload, CancellationToken.None).OrThrow()),
             new("AppendAsync(saved)", one => one.Flood.AppendAsync(one.Payload, DurabilityLevel.OnDisk).OrThrow())
@@ -64,9 +62,6 @@ internal sealed record SendingForm(string Name, Func<Outgoing, Task> Send)
 
     private static IEnumerable<SendingForm> WithoutTopic(params SendingForm[] forms) =>
         forms.Select(form => form with { Name = $"Flood.{form}", HasTopic = false });
-
-    private static Task OrThrow(FloodRejection? rejection) =>
-        rejection is null ? Task.CompletedTask : throw new InvalidOperationException($"{rejection}");
 }
 
 /// <summary>A message, in the shapes that the sending methods take.</summary>

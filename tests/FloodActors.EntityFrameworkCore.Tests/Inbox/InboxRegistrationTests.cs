@@ -146,7 +146,7 @@ public sealed class InboxRegistrationTests : InboxTest
             var service = await StartDurableAsync($"MessageId={ids}");
             var jobs = service.Flood.Topic<string>("jobs");
             await Task.WhenAll(jobs.PublishAsync("a"), jobs.PublishAsync("a"));
-            foreach (var key in new[] { "x", "y" }) await jobs.AppendAsync("a", new AppendOptions { Key = key });
+            foreach (var key in new[] { "x", "y" }) await jobs.AppendAsync("a", key);
             await service.WhenIdleAsync();
         }
         await Eventually.HoldsAsync(async () => (await ReceiptsAsync()).Count == 8, "every message is handled");

@@ -34,7 +34,8 @@ public sealed class ConsumerGroupTests : InFolder
                 is { State: GroupState.NoMembers, Lag: 1, DeadLetters: 2, IsLocal: false },
             "the producer reports the group");
         await Eventually.HoldsAsync(
-            async () => await producer.Flood.SubscribersAsync() is [{ Name: "$group:billing", Behind: > 0 and < 10 }],
+            async () => await producer.Flood.Store.ListSubscriptionsAsync()
+                is [{ Name: "$group:billing", Behind: > 0 and < 10 }],
             "retention waits for the one open message");
         var deadLetters = producer.Flood.GroupDeadLetters("orders", "billing");
         var dead = (await deadLetters.ListAsync()).OrderBy(one => one.Message.Id.Low).ToList();
@@ -66,11 +67,12 @@ public sealed class ConsumerGroupTests : InFolder
         var (from, to) =
             (old.Flood.Topic<JsonElement>("$flood.shared"), fresh.Flood.Topic<JsonElement>("$flood.shared"));
         await Eventually.HoldsAsync(
-            async () => (await from.LatestAsync()).Any(value => value.Key![0] == 'd'), "the dead letter is replicated");
+            async () => (await from.ListLatestAsync()).Any(value => value.Key![0] == 'd'),
+            "the dead letter is replicated");
 
         // The nodes are not connected, and the test copies only the dead-letter record. The new node therefore lacks
         // the original message, as if retention had deleted it.
-        var value = (await from.LatestAsync()).Single(one => one.Key![0] == 'd');
+        var value = (await from.ListLatestAsync()).Single(one => one.Key![0] == 'd');
         await to.AppendAsync(value.Value, value.Key).OrThrow();
         await Eventually.Holds(() => successor.Status.DeadLetters == 1, "the new member lists the dead letter");
         var listed = Assert.Single(await successor.DeadLetters.ListAsync());

@@ -48,7 +48,7 @@ public sealed class ContentIdGroupTests : InFolder
             async () =>
             {
                 await second.Flood.Services.Retention.UpdateOffsetsAsync();
-                return await second.Flood.SubscribersAsync() is [{ Name: "$group:billing", Behind: 0 }];
+                return await second.Flood.Store.ListSubscriptionsAsync() is [{ Name: "$group:billing", Behind: 0 }];
             },
             "the second node's offset has passed the job");
         Assert.Equal(0, Assert.Single(await second.Flood.GetGroupsAsync()).Lag);

@@ -27,7 +27,8 @@ public sealed class GroupMemberLifecycleTests : InFolder
         {
             await Eventually.HoldsAsync(
                 async () =>
-                    Assert.Single(await node.Flood.SubscribersAsync()).Behind == 0, "every completion is reported");
+                    Assert.Single(
+                        await node.Flood.Store.ListSubscriptionsAsync()).Behind == 0, "every completion is reported");
         }
         await third.Abort();
         await AppendAsync(second, 300, 300);

@@ -127,7 +127,8 @@ public sealed class JobQueueTests(ITestOutputHelper output) : InFolder
 
         Assert.Equal(1, Assert.Single(await node.Flood.GetGroupsAsync()).Lag);
         await node.Flood.Services.Retention.UpdateOffsetsAsync();
-        Assert.Equal(1, (await node.Flood.SubscribersAsync()).Single(one => one.Name == "$group:billing").Behind);
+        Assert.Equal(
+            1, (await node.Flood.Store.ListSubscriptionsAsync()).Single(one => one.Name == "$group:billing").Behind);
     }
 
     [Fact]

@@ -30,7 +30,7 @@ public sealed class LargeGroupHeadersTests : InFolder
         });
 
         await using var other = Start("other", node.Address);
-        await using var values = await GroupValueDto.TopicOf(other.Flood).LatestMapAsync();
+        await using var values = await GroupValueDto.TopicOf(other.Flood).MapAsync();
         await Eventually.Holds(() => values.Values.Any(v => v.DeadLetter is not null), "the dead letter is replicated");
         var replicated = values.Values.Single(v => v.DeadLetter is not null).DeadLetter!;
         // An earlier release imports only this part. Baggage must not stop it, and headers must not be left out.

@@ -27,12 +27,12 @@ public sealed class EphemeralKeyTests : InFolder
         await WriteEphemeral(first, "bob"); // bob moves to another node
         await Users(third).AppendAsync("permanent", "eve");
         await Eventually.HoldsAsync(
-            async () => (await Users(second).LatestAsync("bob"))!.Origin == "first"
-                && (await Users(second).LatestAsync("eve"))!.Origin == "third",
+            async () => (await Users(second).KeyedMessageAsync("bob"))!.Origin == "first"
+                && (await Users(second).KeyedMessageAsync("eve"))!.Origin == "third",
             "the second node knows that it no longer owns the keys");
         await Eventually.HoldsAsync(
-            async () => (await Users(first).LatestAsync("eve"))?.Origin == "third"
-                && (await Users(third).LatestAsync("bob"))?.Origin == "first",
+            async () => (await Users(first).KeyedMessageAsync("eve"))?.Origin == "third"
+                && (await Users(third).KeyedMessageAsync("bob"))?.Origin == "first",
             "the second node has forwarded both writes");
         await second.Abort();
 
@@ -46,8 +46,8 @@ public sealed class EphemeralKeyTests : InFolder
         await UntilKeysAre(first, "bob cid dan eve fay");
         await UntilKeysAre(third, "bob cid dan eve fay");
         await Eventually.HoldsAsync(
-            async () => (await Users(first).LatestAsync("bob"))!.Origin == "third"
-                && (await Users(third).LatestAsync("fay"))!.Origin == "first",
+            async () => (await Users(first).KeyedMessageAsync("bob"))!.Origin == "third"
+                && (await Users(third).KeyedMessageAsync("fay"))!.Origin == "first",
             "the latest writes win");
     }
 
@@ -66,7 +66,7 @@ public sealed class EphemeralKeyTests : InFolder
         await UntilKeysAre(other, "");
         await WriteEphemeral(node, "ann");
         await UntilKeysAre(other, "ann"); // a removal is certain to supersede only a value that it has seen
-        await Users(other).RemoveAsync("ann"); // another node logs the user out
+        await Users(other).RemoveKeyAsync("ann"); // another node logs the user out
         await UntilKeysAre(node, "");
         await WriteEphemeral(node, "bob");
         await UntilKeysAre(other, "bob");
@@ -79,11 +79,11 @@ public sealed class EphemeralKeyTests : InFolder
         await using var observer = new DurableNode("observer", Folder, owner).Start();
         await using var isolated = new DurableNode("isolated", Folder).Start();
         await isolated.Flood.ConnectAsync(observer.Address);
-        var updates = new ConcurrentQueue<TopicMessage<string>>();
-        await Users(observer).ListenAsync(updates.Enqueue);
+        var updates = new ConcurrentQueue<FloodMessage>();
+        await Users(observer).OnEachAsync(update => updates.Enqueue(update.Message), new() { IncludeRemovals = true });
         await observer.Flood.NodesAsync();
         await WriteEphemeral(owner, "ann");
-        var written = (await Users(owner).LatestAsync("ann"))!.Id;
+        var written = (await Users(owner).KeyedMessageAsync("ann"))!.Id;
         await WriteEphemeral(isolated, "bob");
         await UntilKeysAre(isolated, "ann bob");
         await UntilKeysAre(owner, "ann bob");
@@ -94,7 +94,7 @@ public sealed class EphemeralKeyTests : InFolder
         await UntilKeysAre(isolated, "bob");
         await UntilKeysAre(owner, "ann");
         await Eventually.HoldsAsync(
-            async () => await Users(observer).LatestAsync("ann") is { } ann && ann.Id != written,
+            async () => await Users(observer).KeyedMessageAsync("ann") is { } ann && ann.Id != written,
             "the observer has the owner's renewal");
         await isolated.Flood.ConnectAsync(observer.Address);
         await UntilKeysAre(isolated, "ann bob");
@@ -110,11 +110,11 @@ public sealed class EphemeralKeyTests : InFolder
         await using var node = new DurableNode("node", Folder).Start();
         var first = Assert.IsType<Appended>(await Users(node).AppendAsync("here", "ann")).Id;
         var second = Assert.NotNull(await Users(node).RenewAsync("ann", first));
-        Assert.Equal("here", (await Users(node).LatestAsync("ann"))!.Value);
+        Assert.Equal("here", (await Users(node).KeyedMessageAsync("ann"))!.AsText());
         Assert.Null(await Users(node).RenewAsync("ann", first));
-        await Users(node).RemoveAsync("ann");
+        await Users(node).RemoveKeyAsync("ann");
         Assert.Null(await Users(node).RenewAsync("ann", second));
-        Assert.Null(await Users(node).LatestAsync("ann"));
+        Assert.Null(await Users(node).KeyedMessageAsync("ann"));
     }
 
     [Theory]
@@ -145,7 +145,7 @@ public sealed class EphemeralKeyTests : InFolder
             await Task.WhenAll(room.SetEphemeralAsync("ann", "here"), room.SetEphemeralAsync("bob", "here"));
             await room.SetEphemeralAsync("ann", "away");
             await Assert.ThrowsAnyAsync<ArgumentException>(() => room.SetEphemeralAsync(new('x', 200), "here"));
-            await room.RemoveAsync("ann");
+            await room.RemoveKeyAsync("ann");
             await room.AppendAsync("permanent", "bob");
         }));
 
@@ -159,12 +159,12 @@ public sealed class EphemeralKeyTests : InFolder
     {
         await using var node = new DurableNode("node", Folder).Start();
         await WriteEphemeral(node, "ann");
-        await Users(node).RemoveAsync("ann");
+        await Users(node).RemoveKeyAsync("ann");
         await WriteEphemeral(node, "bob");
         await WriteEphemeral(node, "eve");
-        await Users(node).RemoveAsync("eve");
+        await Users(node).RemoveKeyAsync("eve");
 
-        await Users(node).ExpireAsync("bob", (await Users(node).LatestAsync("bob"))!.Id);
+        await Users(node).ExpireAsync("bob", (await Users(node).KeyedMessageAsync("bob"))!.Id);
 
         await UntilKeysAre(node, "bob");
     }
@@ -175,6 +175,6 @@ public sealed class EphemeralKeyTests : InFolder
         await Users(node).SetEphemeralAsync(key, "here");
 
     private static Task UntilKeysAre(DurableNode node, string keys) => Eventually.HoldsAsync(
-        async () => string.Join(' ', (await Users(node).LatestAsync()).Select(user => user.Key).Order()) == keys,
+        async () => string.Join(' ', (await Users(node).KeyedMessagesAsync()).Select(user => user.Key).Order()) == keys,
         $"the keys are: {keys}");
 }

@@ -12,9 +12,9 @@ public sealed class PresenceTests : InFolder
         {
             await using var node = new DurableNode($"node {i}", Folder).Start();
             var published = new ConcurrentQueue<bool>(); // for each record, whether it has the description
-            await node.Flood.Topic<JsonElement>("$flood.nodes").Listen(
-                record => published.Enqueue(record.Value.TryGetProperty("about", out _)), _ =>
-                    published.Enqueue(false));
+            await node.Flood.Topic<JsonElement>("$flood.nodes").ObserveAsync(
+                record => published.Enqueue(record.Value.TryGetProperty("about", out _)),
+                _ => published.Enqueue(false));
             using var together = new Barrier(4);
             await Task.WhenAll(Enumerable.Range(0, 4).Select(_ => Task.Factory.StartNew(
                 () =>

@@ -76,7 +76,7 @@ public sealed class ProgramInterfaceTests : InFolder
         await topic.AppendAsync("value", key: "removed");
         // Wait before removing the key, because the node could otherwise receive only the removal and skip the value.
         await node.Until("the node has both values", () => node.Count("message") == 2);
-        await topic.RemoveAsync("removed");
+        await topic.RemoveKeyAsync("removed");
         await flood.AppendAsync("text");
         await node.Until(
             "the node accepts JSON peers",

@@ -76,7 +76,8 @@ public sealed class DeadLetterGroupingTests
         await orders.PublishAsync(1);
 
         await Eventually.HoldsAsync(
-            async () => await node.Flood.SubscribersAsync() is [{ Trouble: "Cannot save. ---> Disk full." }],
+            async () => await node.Flood.Store.ListSubscriptionsAsync()
+                is [{ Trouble: "Cannot save. ---> Disk full." }],
             "the error is listed");
     }
 

@@ -110,13 +110,15 @@ public sealed class TopicViewTests
     [Fact]
     public async Task Subscriber_to_all_topics_covers_every_topic_but_a_callback_for_links_does_not()
     {
-        await using var node = await DashboardTestApp.StartAsync(hasStore: false);
-        await node.Flood.ListenAsync(new FloodCallbacks { OnConnect = _ => { } });
-        await node.Flood.Topic<int>("orders").PublishAsync(1);
-        await ExpectAsync(node, "orders 1 no-subscriber");
+        await using var links = await DashboardTestApp.StartAsync(
+            hasStore: false, callbacks: new FloodCallbacks { OnConnect = _ => { } });
+        await links.Flood.Topic<int>("orders").PublishAsync(1);
+        await ExpectAsync(links, "orders 1 no-subscriber");
 
-        await node.Flood.ListenAsync(new FloodCallbacks { OnChange = _ => { } }, replay: true);
-        await ExpectAsync(node, "0", "FloodCallbacks handler 1 0 0", "orders 1");
+        await using var all = await DashboardTestApp.StartAsync(
+            hasStore: false, callbacks: new FloodCallbacks { OnChange = _ => { } });
+        await all.Flood.Topic<int>("orders").PublishAsync(1);
+        await ExpectAsync(all, "0", "FloodCallbacks handler 1 0 0", "orders 1");
     }
 
     [Fact]

@@ -32,8 +32,8 @@ public sealed class DamagedDeadLetterTests : InFolder, IAsyncLifetime
         for (var listing = 0; listing < 2; listing++)
             Assert.Equal(s_orders.Except([damaged]), (await queue.ListAsync()).Select(OrderOf));
         // The log keeps its order, so a later warning shows that the listings' warnings have arrived.
-        await _node.Flood.Topic<string>("marker.*").ListenAsync(_ => { });
-        await Eventually.Holds(() => _node.Log.Any(line => line.Contains("marker.*")), "the marker is logged");
+        await _node.Flood.Topic<string>("marker*").OnEachAsync(_ => { });
+        await Eventually.Holds(() => _node.Log.Any(line => line.Contains("marker*")), "the marker is logged");
         Assert.Contains("Discard it", Assert.Single(_node.Log, line => line == defect));
     }
 

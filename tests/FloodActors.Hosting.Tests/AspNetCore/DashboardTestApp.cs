@@ -14,7 +14,8 @@ internal sealed class DashboardTestApp : IAsyncDisposable
 {
     private readonly TempFolder _folder = new();
 
-    private DashboardTestApp(string name, bool hasStore, MessageIdMode ids, Action<FloodPageOptions>? configure)
+    private DashboardTestApp(
+        string name, bool hasStore, MessageIdMode ids, Action<FloodPageOptions>? configure, FloodCallbacks? callbacks)
     {
         var builder = WebApplication.CreateSlimBuilder().OnLoopback();
         builder.Services.AddAuthentication("none")
@@ -22,13 +23,13 @@ internal sealed class DashboardTestApp : IAsyncDisposable
         builder.Services.AddAuthorization().AddHealthChecks();
         builder.Services.AddAkka("hosted", akka => akka
             .AddHocon(TestHostHelpers.Remote + "\nflood.peer-timeout = 2 m", HoconAddMode.Prepend)
-            .WithFlood(flood => flood.Configure = settings => settings with
+            .WithFlood(flood => (flood.Callbacks, flood.Configure) = (callbacks, settings => settings with
             {
                 NodeName = name,
                 Trace = true,
                 MessageId = ids,
                 StorePath = hasStore ? _folder.PathOf("flood.db") : "",
-            }));
+            })));
         builder.Services.AddFlood();
         App = builder.Build();
         App.MapFlood("/flood", configure).RequireAuthorization(policy => policy.RequireAssertion(
@@ -44,9 +45,9 @@ internal sealed class DashboardTestApp : IAsyncDisposable
 
     public static async Task<DashboardTestApp> StartAsync(
         string name = "north", bool hasStore = true, MessageIdMode ids = MessageIdMode.Sequence,
-        Action<FloodPageOptions>? configure = null)
+        Action<FloodPageOptions>? configure = null, FloodCallbacks? callbacks = null)
     {
-        var node = new DashboardTestApp(name, hasStore, ids, configure);
+        var node = new DashboardTestApp(name, hasStore, ids, configure, callbacks);
         await node.App.StartAsync();
         node.Http.BaseAddress = new Uri($"{node.App.Urls.Single()}/flood/api/");
         return node;

@@ -58,7 +58,8 @@ public sealed class GroupMonitoringTests
                     && Number(offset, "behind") == 1,
                 "the API reports one unacknowledged message");
         }
-        Assert.Equal(1, (await member.Flood.SubscribersAsync()).Single(offset => offset.Name == "billing").Behind);
+        Assert.Equal(
+            1, (await member.Flood.Store.ListSubscriptionsAsync()).Single(offset => offset.Name == "billing").Behind);
         _release.SetResult();
     }
 

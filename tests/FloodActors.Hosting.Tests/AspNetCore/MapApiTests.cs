@@ -72,19 +72,19 @@ public sealed class MapApiTests : IAsyncLifetime
         Assert.Contains("'bytes'", (await Edit("images", "1", HttpStatusCode.BadRequest)).Text("reason"));
         Assert.Contains("reserved", (await Edit("$flood.shared", "1", HttpStatusCode.BadRequest)).Text("reason"));
 
-        Assert.True((await flags.Topic.LatestAsync("k"))!.Value);
+        Assert.True((await flags.Topic.ReadMapAsync())["k"]);
     }
 
     [Fact]
     public async Task Edit_keeps_a_text_as_text_with_its_time_to_live()
     {
         var banners = _node.Flood.Topic<string>("banners");
-        await banners.AppendAsync("old", new AppendOptions { Key = "k", Lifetime = TimeSpan.FromDays(1) });
+        await banners.SetKeyAsync("k", "old", TimeSpan.FromDays(1));
 
         await Edit("banners", "\"new\"");
 
-        var edited = (await banners.LatestAsync("k"))!;
-        Assert.Equal(("new", TimeSpan.FromDays(1)), (edited.Value, edited.Message.Lifetime));
+        var edited = (await banners.KeyedMessageAsync("k"))!;
+        Assert.Equal(("text", "new", TimeSpan.FromDays(1)), (edited.Codec, edited.AsText(), edited.Lifetime));
     }
 
     [Fact]

@@ -20,16 +20,13 @@ public sealed class HealthTests
         Assert.Equal((HealthStatus.Healthy, HealthStatus.Degraded), await Health(one));
 
         var first = one.Services.GetRequiredService<FloodHolderService>().Flood;
-        var disconnected = new ConcurrentQueue<PeerDisconnected>();
-        await first.Listen(new FloodCallbacks { OnEvent = e =>
-            { if (e is PeerDisconnected d) disconnected.Enqueue(d); } });
+        var disconnected = first.EventsAsync().OfType<PeerDisconnected>().FirstAsync().AsTask();
         Assert.IsType<Connected>(await first.ConnectAsync(AddressOf(two)));
         await WaitUntilReady(one);
 
         // A stopping host leaves gracefully, so its peer does not have to wait for a timeout.
         await two.StopAsync();
-        await Eventually.Holds(() => !disconnected.IsEmpty, "the first node has seen the disconnect");
-        Assert.Equal(LinkEnd.Leaving, disconnected.Single().Cause);
+        Assert.Equal(LinkEnd.Leaving, (await disconnected.WaitAsync(Eventually.DefaultTimeout)).Cause);
         Assert.Equal((HealthStatus.Healthy, HealthStatus.Degraded), await Health(one));
 
         await first.LeaveAsync();
@@ -51,7 +48,7 @@ public sealed class HealthTests
         using var two = await Start(Clustered, akka => akka.WithClusteredFlood(configuration.GetSection("Flood")));
         Assert.Equal(4, ClusterFlood.Get(two.Services.GetRequiredService<ActorSystem>()).Settings.Cycles);
         Akka.Cluster.Cluster.Get(two.Services.GetRequiredService<ActorSystem>()).Join(cluster.SelfAddress);
-        await one.Services.GetRequiredService<FloodHolderService>().Flood.WhenConnected()
+        await one.Services.GetRequiredService<FloodHolderService>().Flood.WhenConnectedAsync()
             .WaitAsync(Eventually.DefaultTimeout);
         await WaitUntilReady(one);
         await two.StopAsync();
@@ -106,7 +103,7 @@ public sealed class HealthTests
             .WithDiscoveredFlood(configuration.GetSection("Flood"), o => o.ConfigureDiscovery = s =>
                 s with { Cycles = 4 }));
         Assert.Equal(4, DiscoveredFlood.Get(two.Services.GetRequiredService<ActorSystem>()).Settings.Cycles);
-        await one.Services.GetRequiredService<FloodHolderService>().Flood.WhenConnected()
+        await one.Services.GetRequiredService<FloodHolderService>().Flood.WhenConnectedAsync()
             .WaitAsync(Eventually.DefaultTimeout);
         await WaitUntilReady(one);
         await two.StopAsync();

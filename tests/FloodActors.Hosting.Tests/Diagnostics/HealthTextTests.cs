@@ -51,7 +51,8 @@ public sealed class HealthTextTests
 
         NamedSubscriber subscriber = null!;
         await Eventually.HoldsAsync(
-            async () => (subscriber = (await app.Flood.SubscribersAsync())[0]).Trouble is not null, "the call fails");
+            async () => (subscriber = (await app.Flood.Store.ListSubscriptionsAsync())[0]).Trouble is not null,
+            "the call fails");
         Assert.Equal($"Cannot save. ---> {Secret}", subscriber.Trouble);
         Assert.EndsWith(": Cannot save. ---> IOException", FloodHealthChecks.DescribeStall(subscriber));
     }

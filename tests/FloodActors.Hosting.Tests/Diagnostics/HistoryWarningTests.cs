@@ -22,7 +22,9 @@ public sealed class HistoryWarningTests : InFolder
         var source = old.Services.GetRequiredService<Flood>().Topic<int>("orders");
         for (var i = 0; i < Messages; i++) await source.PublishAsync(i);
         await source.PublishAsync(Messages, new PublishOptions { Durability = DurabilityLevel.OnDisk });
-        using var pod = await StartAsync("pod", services => services.AddFloodSubscriber<SlowHandler, int>("orders"));
+        using var pod = await StartAsync(
+            "pod", services => services.AddFloodSubscriber<SlowHandler, int>("orders"),
+            new FloodCallbacks { OnMessageAsync = _ => _gate.Task });
         var flood = pod.Services.GetRequiredService<Flood>();
         var orders = flood.Topic<int>("orders");
         SubscriptionOptions[] exempt =
@@ -32,7 +34,6 @@ public sealed class HistoryWarningTests : InFolder
         ];
         foreach (var options in exempt) await orders.SubscribeAsync(_ => _gate.Task, options);
         await flood.SubscribeAsync<int>("*", HandleAnyTopic);
-        await flood.ListenAsync(new FloodCallbacks { OnMessageAsync = _ => _gate.Task });
         var system = pod.Services.GetRequiredService<ActorSystem>();
         await orders.SubscribeAsync(system.ActorOf(Props.Create(() => new SlowActor(_gate.Task)), "slow"));
         await using var loop = orders.MessagesAsync().GetAsyncEnumerator();
@@ -51,11 +52,14 @@ public sealed class HistoryWarningTests : InFolder
 
     private Task HandleAnyTopic(MessageContext<int> context) => _gate.Task;
 
-    private async Task<IHost> StartAsync(string name, Action<IServiceCollection>? register = null)
+    private async Task<IHost> StartAsync(
+        string name, Action<IServiceCollection>? register = null, FloodCallbacks? callbacks = null)
     {
         var builder = TestHostBuilder.Create(_log);
         builder.Services.AddSingleton(_gate);
-        builder.Services.AddFloodNode(TestHostHelpers.Configuration(("Store:Path", Path.Combine(Folder, name))));
+        builder.Services.AddFloodNode(
+            TestHostHelpers.Configuration(("Store:Path", Path.Combine(Folder, name))),
+            flood => flood.Callbacks = callbacks);
         register?.Invoke(builder.Services);
         return await builder.BuildAndStartAsync();
     }

@@ -30,13 +30,14 @@ public sealed class SubscriptionMonitoringTests : InFolder
         await app.StartAsync();
         var flood = app.Services.GetRequiredService<Flood>();
         var never = new TaskCompletionSource();
-        await flood.ListenAsync(
-            "billing", message => message.AsText() == "bad" ? throw new IOException("no such customer") : never.Task,
-            new SubscriberOptions { Attempts = 1 });
-        foreach (var order in new[] { "bad", "slow", "next" }) await flood.AppendAsync(order);
+        var orders = flood.Topic<string>("orders");
+        await orders.SubscribeAsync(
+            order => order.Value == "bad" ? throw new IOException("no such customer") : never.Task,
+            new() { DurableName = "billing", MaxAttempts = 1 });
+        foreach (var order in new[] { "bad", "slow", "next" }) await orders.PublishAsync(order);
 
         await Eventually.HoldsAsync(
-            async () => (await flood.SubscribersAsync())[0] is { SetAside: 1, Behind: 2 } one
+            async () => (await flood.Store.ListSubscriptionsAsync())[0] is { SetAside: 1, Behind: 2 } one
                 && one.Running > TimeSpan.Zero && one.Oldest is not null,
             "the statistics show the dead letter and the backlog");
         using var http = new HttpClient { BaseAddress = new Uri(app.Urls.Single()) };

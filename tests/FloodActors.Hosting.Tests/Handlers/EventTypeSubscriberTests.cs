@@ -19,17 +19,10 @@ public sealed class EventTypeSubscriberTests : EventTypeTest
             await refunds.SubscribeAsync(RecordAsync, new() { DurableName = "lambda" }),
             await refunds.SubscribeAsync(Actor(replies: false)),
             await refunds.SubscribeAsync(Actor(replies: true), new SubscriptionOptions { DurableName = "actor" }),
-            await refunds.SubscribeAsync("silent", Actor(replies: false)),
-            await refunds.SubscribeAsync("replying", Actor(replies: true), new SubscriberOptions()),
-            await refunds.ListenAsync(message => Received.Enqueue(message.Value)),
-            await refunds.ListenAsync(AddAsync),
-            await refunds.ListenAsync("listener", AddAsync),
         ];
         IAsyncEnumerable<TopicMessage<Refunded>>[] loops =
         [
             refunds.MessagesAsync(), refunds.MessagesAsync(StartPosition.Live), refunds.ReadAsync(),
-            refunds.MessagesAsync("loop", replay: true),
-            refunds.DeliveriesAsync("deliveries", new() { Replay = true }).Select(delivery => delivery.Message),
         ];
 
         await flood.Topic<string>("events").PublishAsync("""{"Id":16,"$type":"paid"}""");
@@ -38,11 +31,10 @@ public sealed class EventTypeSubscriberTests : EventTypeTest
 
         await ExpectAsync([.. Enumerable.Repeat(new Refunded(18), subscriptions.Length + 1)]);
         await Eventually.HoldsAsync(
-            async () => (await flood.SubscribersAsync()).All(one => one is { Behind: 0, SetAside: 0 }), "none lags");
+            async () => (await flood.Store.ListSubscriptionsAsync()).All(one => one is { Behind: 0, SetAside: 0 }),
+            "none lags");
         foreach (var loop in loops) Assert.Equal(new Refunded(18), (await loop.FirstAsync()).Value);
         Assert.Empty(await WarningsAsync("'events'"));
-
-        Task AddAsync(TopicMessage<Refunded> message) => Task.Run(() => Received.Enqueue(message.Value));
     }
 
     [Fact]
@@ -54,8 +46,7 @@ public sealed class EventTypeSubscriberTests : EventTypeTest
         await all.SetAsync("b", new Refunded(2));
         await using var paid = await flood.MapAsync<Paid>("events");
         Assert.Equal(["a"], paid.Keys);
-        Assert.Single(await paid.Topic.LatestAsync(undecodable => Assert.Fail(undecodable.Reason)));
-        Assert.Null(await paid.Topic.LatestAsync("b"));
+        Assert.Empty(await WarningsAsync("was skipped"));
 
         await all.SetAsync("a", new Refunded(1));
         await Eventually.Holds(() => paid.Count == 0, "the key leaves the map");
@@ -78,12 +69,14 @@ public sealed class EventTypeSubscriberTests : EventTypeTest
         var earlier = await flood.SubscribeAsync<OrderEvent>(
             "events", _ => throw new DeadLetterException("No refund."), durable);
         await flood.Topic<OrderEvent>("events").PublishAsync(new Paid(17));
-        await Eventually.HoldsAsync(async () => await flood.SubscribersAsync() is [{ SetAside: 1 }], "it has failed");
+        await Eventually.HoldsAsync(
+            async () => await flood.Store.ListSubscriptionsAsync() is [{ SetAside: 1 }], "it has failed");
         await earlier.DisposeAsync();
 
         var later = await flood.SubscribeAsync<Refunded>("events", RecordAsync, durable);
         await later.DeadLetters.RetryAsync();
-        await Eventually.HoldsAsync(async () => await flood.SubscribersAsync() is [{ SetAside: 0 }], "it is removed");
+        await Eventually.HoldsAsync(
+            async () => await flood.Store.ListSubscriptionsAsync() is [{ SetAside: 0 }], "it is removed");
         Assert.Empty(Received);
     }
 
@@ -170,7 +163,8 @@ public sealed class EventTypeSubscriberTests : EventTypeTest
             await PublishJsonAsync(flood, $$"""{"$type":"{{type}}","Id":1}""");
 
         await Eventually.HoldsAsync(
-            async () => (await flood.SubscribersAsync()).Sum(one => one.SetAside) == 5, "all are dead-lettered");
+            async () => (await flood.Store.ListSubscriptionsAsync()).Sum(one => one.SetAside) == 5,
+            "all are dead-lettered");
         Assert.Collection(
             (await WarningsAsync("is unknown")).OrderBy(line => line.Contains("'failing'", StringComparison.Ordinal)),
             line => Assert.Matches("'class'.*'events'.*Recorder", line),

@@ -121,10 +121,15 @@ public sealed class EventTypeTableTests : EventTypeTest
 
         if (way == Sending.MapWrite)
         {
-            var recordMap = Add("map", column);
-            var map = await topic.LatestMapAsync(refused => recordMap(refused.Message, Undecodable));
-            map.Changed += change =>
-                _outcomes[("map", column, int.Parse(change.Key, CultureInfo.InvariantCulture))] = Deliver;
+            _readers.Add(("map", column));
+            var map = await topic.MapAsync();
+            map.Changed += change => Record(change.Key, Deliver);
+            var open = (await flood.FindOpenMapsAsync())["events"].Single(one => one.ValueType == typeof(T));
+            _polls.Add(() =>
+            {
+                foreach (var key in open.Undecodable.Keys) Record(key, Undecodable);
+                return Task.CompletedTask;
+            });
             return;
         }
 
@@ -137,6 +142,9 @@ public sealed class EventTypeTableTests : EventTypeTest
             foreach (var letter in await subscription.DeadLetters.ListAsync()) durable(letter.Message, Undecodable);
             foreach (var letter in await member.DeadLetters.ListAsync()) group(letter.Message, Undecodable);
         });
+
+        void Record(string key, string outcome) =>
+            _outcomes[("map", column, int.Parse(key, CultureInfo.InvariantCulture))] = outcome;
     }
 
     private static Func<MessageContext<T>, Task> Handler<T>(Action<FloodMessage, string> record) => context =>

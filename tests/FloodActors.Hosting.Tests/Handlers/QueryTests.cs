@@ -31,7 +31,7 @@ public sealed partial class QueryTests : IAsyncLifetime
         Assert.All(results, (result, i) => Assert.Equal([$"{i}", $"{i}", $"{i}"], result.Answers.Values));
         Assert.Equal([30_000, 30_000, 30_000], large.Answers.Values.Select(text => text.Length));
         foreach (var node in nodes)
-            Assert.Empty(await node.Topic<System.Text.Json.JsonElement>("$flood.letters").LatestAsync());
+            Assert.Empty(await node.Topic<System.Text.Json.JsonElement>("$flood.letters").ListLatestAsync());
         var tooLarge = await Assert.ThrowsAsync<InvalidOperationException>(
             () => nodes[0].AskAllAsync<string, string>("echo", new('x', 40_000), Eventually.DefaultTimeout));
         Assert.Contains("Use a topic", tooLarge.Message, StringComparison.Ordinal);
@@ -238,13 +238,13 @@ public sealed partial class QueryTests : IAsyncLifetime
     {
         var nodes = await StartChainAsync(2);
         await nodes[1].AnswerAsync(
-            "read", async (string key) => (await nodes[1].Topic<string>("values").LatestAsync(key))?.Value);
+            "read", async (string key) => (await nodes[1].Topic<string>("values").KeyedMessageAsync(key))?.AsText());
         await UntilRespondersAsync(nodes[0], 1);
         var other = (await nodes[0].NodesAsync()).Single(node => !node.IsSelf);
 
         await Parallel.ForAsync(0, 500, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (i, _) =>
         {
-            var append = nodes[0].Topic<string>("values").AppendAsync($"{i}", new AppendOptions { Key = $"{i}" });
+            var append = nodes[0].Topic<string>("values").AppendAsync($"{i}", key: $"{i}");
             Assert.Equal($"{i}", await AskAsync(nodes[0], other, "read", $"{i}"));
             await append;
         });

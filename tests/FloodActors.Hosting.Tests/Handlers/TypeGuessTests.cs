@@ -23,7 +23,7 @@ public sealed class TypeGuessTests : EventTypeTest
         await using var ambiguous = await flood.MapAsync<Restored.Paid>("events");
 
         Assert.Equal((Count, Count, Count), (grown.Count, shrunk.Count, ambiguous.Count));
-        Assert.Equal(new Grown.Paid(7, 700, false), (await grown.Topic.LatestAsync("7"))!.Value);
+        Assert.Equal(new Grown.Paid(7, 700, false), grown["7"]);
         Assert.Equal(new Grown.Paid(7, 700, false), await AskAsync<Grown.Paid>(flood, "paid"));
         Assert.Empty(await WarningsAsync("'events'"));
     }

@@ -110,12 +110,10 @@ public sealed class HostLifecycleTests : InFolder
 
         protected override async Task ExecuteAsync(CancellationToken stoppingToken)
         {
-            await using var billing = await flood.Listen("billing", _ =>
-            {
-                Interlocked.Increment(ref _handled);
-                return Task.CompletedTask;
-            });
-            while (!stoppingToken.IsCancellationRequested) await flood.AppendAsync("order");
+            var orders = flood.Topic<string>("orders");
+            await using var billing = await orders.OnEachAsync(
+                _ => Interlocked.Increment(ref _handled), new() { DurableName = "billing" });
+            while (!stoppingToken.IsCancellationRequested) await orders.AppendAsync("order", CancellationToken.None);
         }
     }
 }

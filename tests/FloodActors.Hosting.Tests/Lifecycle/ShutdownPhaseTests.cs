@@ -53,7 +53,6 @@ public sealed class ShutdownPhaseTests : PlainSystemTest
         if (!knowsFloodPhases) CoordinatedShutdown.Get(first);
         var (flood, publisher) = (Flood.Get(first), (Flood?)null);
         await SubscribeAsync(first);
-        await flood.Listen("superseded", message => Task.Run(() => Received.Enqueue(message)));
         AddShutdownTask(first, CoordinatedShutdown.PhaseServiceStop, async () =>
         {
             await Numbers(first).PublishAsync(7, new() { Durability = DurabilityLevel.OnDisk });

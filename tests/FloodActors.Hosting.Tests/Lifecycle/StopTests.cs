@@ -34,7 +34,7 @@ public sealed class StopTests
         {
             await using var node = HostedAppProcess.Start(
                 $"--Flood:Peers:0=127.0.0.1:{port}", "--Flood:MessageId=sequence");
-            await flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
+            await flood.WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
             var code = await node.Terminate();
             Assert.True(code == 0, $"exit code {code}\n{node.Output}");
             Assert.False(node.Output.Contains("Exception", StringComparison.Ordinal), node.Output);
@@ -71,7 +71,7 @@ public sealed class StopTests
         var flood = Flood.Get(system);
         var port = system.OwnAddress().Port;
         await using var chat = HostedAppProcess.StartChat($"127.0.0.1:{port}");
-        await flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
+        await flood.WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
         await Eventually.Holds(
             () => chat.Output.Contains("connected: peer", StringComparison.Ordinal),
             "the chat program has printed its connection");
@@ -99,7 +99,7 @@ public sealed class StopTests
         var flood = host.Services.GetRequiredService<Flood>();
         var peer = system.ActorOf(Props.Create(() => new SlowPeer()));
         flood.OpenStreamPeer(new StreamPeer("slow"), peer);
-        await flood.WhenConnected();
+        await flood.WhenConnectedAsync();
         await flood.AppendAsync("take your time");
         var hadLeft = new TaskCompletionSource<bool>();
         CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterShutdown, "look", () =>

@@ -136,7 +136,7 @@ public sealed class ReplicatedRecurringJobTests : RecurringJobTest
 
         host = await StartNodeAsync("only", peer: null, cron: null);
 
-        Assert.Contains(await FloodOf(host).SubscribersAsync(), subscriber => subscriber.SetAside == 1);
+        Assert.Contains(await FloodOf(host).Store.ListSubscriptionsAsync(), subscriber => subscriber.SetAside == 1);
         await TestHostHelpers.WaitUntilReady(host);
     }
 

@@ -20,8 +20,7 @@ public sealed class SubscriberPositionTests : InFolder, IAsyncLifetime
     public enum Form
     {
         LambdaAfterSync,
-        Listener,
-        ListenerWithoutNotices,
+        LambdaWithoutNotices,
         AllTopics,
         Stream,
     }
@@ -64,7 +63,7 @@ public sealed class SubscriberPositionTests : InFolder, IAsyncLifetime
 
     [Theory]
     [InlineData(Form.LambdaAfterSync, true), InlineData(Form.LambdaAfterSync, false)]
-    [InlineData(Form.Listener, true), InlineData(Form.ListenerWithoutNotices, false)]
+    [InlineData(Form.LambdaWithoutNotices, true), InlineData(Form.LambdaWithoutNotices, false)]
     [InlineData(Form.AllTopics, false), InlineData(Form.Stream, true), InlineData(Form.Stream, false)]
     public async Task Subscriber_that_does_not_resume_keeps_its_start_and_is_notified(Form form, bool hasStore)
     {
@@ -75,7 +74,7 @@ public sealed class SubscriberPositionTests : InFolder, IAsyncLifetime
             await ReceiveAsync(flood);
             await SubscribeAsync(flood, form);
             await Eventually.Holds(
-                () => form is Form.ListenerWithoutNotices or Form.Stream
+                () => form is Form.LambdaWithoutNotices or Form.Stream
                     ? _log.Warnings.Any(line => line.Contains("may have missed messages", StringComparison.Ordinal))
                     : _recorder.Notices.Any(notice => notice is SubscriberLagged { Skipped: >= Burst }),
                 "the loss is reported");
@@ -202,17 +201,15 @@ public sealed class SubscriberPositionTests : InFolder, IAsyncLifetime
 
     private async Task SubscribeAsync(Flood flood, Form form)
     {
-        if (form == Form.LambdaAfterSync) await flood.WhenCaughtUpAsync();
+        if (form is Form.LambdaAfterSync or Form.LambdaWithoutNotices) await flood.WhenCaughtUpAsync();
         await (form switch
         {
             Form.LambdaAfterSync => Numbers(flood).SubscribeAsync(_recorder.HandleAsync, Options),
-            Form.Listener => Numbers(flood).ListenAsync(Record, _recorder.Notices.Enqueue),
-            Form.ListenerWithoutNotices => Numbers(flood).ListenAsync(Record),
-            Form.AllTopics => flood.ListenAsync(new FloodCallbacks { OnEvent = _recorder.Notices.Enqueue }),
+            Form.LambdaWithoutNotices => Numbers(flood).SubscribeAsync(_recorder.HandleAsync),
+            Form.AllTopics => flood.SubscribeAsync(((ActorRefWithCell)flood.Actor).Underlying.System.ActorOf(
+                actor => actor.Receive<FloodEvent>((@event, _) => _recorder.Notices.Enqueue(@event)))),
             _ => ConnectStreamAsync(flood),
         });
-
-        void Record(TopicMessage<int> message) => _recorder.Handled.Enqueue(message.Value);
     }
 
     private static Task ConnectStreamAsync(Flood flood)

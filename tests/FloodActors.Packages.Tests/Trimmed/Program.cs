@@ -60,7 +60,7 @@ await Journal.CheckAsync("group administration", async () =>
         await publisher.PublishAsync("returns", new Order(1, "Ann"));
         await Journal.ExpectAsync("refund");
     }
-    while (!await flood.ForgetSubscriberAsync("$group:refunds", "returns")) await Task.Delay(50);
+    while (!await flood.Store.DeleteSubscriptionAsync("$group:refunds", "returns")) await Task.Delay(50);
 });
 await Journal.CheckAsync("outbox", async () =>
 {

@@ -11,7 +11,7 @@ public sealed class FutureDatedKeyTests : StoreTestBase
 
         await RunNode(TimeSpan.Zero, async topic =>
         {
-            await using var map = await topic.LatestMapAsync();
+            await using var map = await topic.MapAsync();
             for (var i = 0; i < 100; i++) await topic.AppendAsync("new", key: $"key{i}");
 
             await Eventually.Holds(() => map.Count == 101, "the map has the stored key and all new keys");

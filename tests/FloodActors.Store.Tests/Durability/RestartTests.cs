@@ -22,7 +22,7 @@ public sealed partial class RestartTests : InFolder
 
         var after = await node.Flood.DataAsync();
         Assert.Equal(Describe(before), Describe(after));
-        Assert.Equal("blue", (await node.Flood.Topic<string>("settings").LatestAsync("colour"))!.Value);
+        Assert.Equal("blue", (await node.Flood.Topic<string>("settings").ReadMapAsync())["colour"]);
         Assert.False(Assert.IsType<Appended>(await node.Flood.AppendAsync("m3")).IsNew);
     }
 
@@ -98,7 +98,7 @@ public sealed partial class RestartTests : InFolder
         await using var b = new RestartableNode("b", Folder, settings => settings with { SeenMaxCount = 1000 });
         a.Start();
         b.Start();
-        for (var i = 0; i < 800; i++) Assert.Null(a.Flood.Append($"m{i}"));
+        for (var i = 0; i < 800; i++) await a.Append($"m{i}");
         await a.Flood.AppendAsync("last", DurabilityLevel.OnDisk);
         await b.Flood.ConnectAsync(a.Address);
 
@@ -134,8 +134,8 @@ public sealed partial class RestartTests : InFolder
         await node.Flood.Topic<string>("settings").AppendAsync("blue", "colour");
         await node.Flood.AppendAsync("one", DurabilityLevel.OnDisk);
         var copy = Path.Combine(Folder, "copy.db");
-        await node.Flood.BackupAsync(copy);
-        await Assert.ThrowsAsync<FloodStoreException>(() => node.Flood.BackupAsync(copy));
+        await node.Flood.Store.BackupAsync(copy);
+        await Assert.ThrowsAsync<FloodStoreException>(() => node.Flood.Store.BackupAsync(copy));
         await node.Append("after it");
         await node.Leave();
 
@@ -143,7 +143,7 @@ public sealed partial class RestartTests : InFolder
         node.Start();
 
         Assert.Equal(["one"], await node.Data());
-        Assert.Equal("blue", (await node.Flood.Topic<string>("settings").LatestAsync("colour"))!.Value);
+        Assert.Equal("blue", (await node.Flood.Topic<string>("settings").ReadMapAsync())["colour"]);
         Assert.True(Assert.IsType<Appended>(await node.Flood.AppendAsync("after it")).IsNew);
         Assert.False(Assert.IsType<Appended>(await node.Flood.AppendAsync("one")).IsNew);
     }
@@ -154,8 +154,8 @@ public sealed partial class RestartTests : InFolder
         var handled = new ConcurrentQueue<string>();
         await using var node = new RestartableNode("a", Folder);
         node.Start();
-        await node.Flood.Listen("old", Handle);
-        await node.Append("one");
+        await node.Orders.OnEachAsync(Handle, new() { DurableName = "old" });
+        await node.Publish("one");
         await Eventually.Holds(() => handled.Count == 1, "the first message is handled");
         await node.Leave();
         var commands = DocumentedCommands("UPDATE");
@@ -164,17 +164,13 @@ public sealed partial class RestartTests : InFolder
 
         await using var renamed = new RestartableNode("a", Folder, settings => settings with { NodeName = "new" });
         renamed.Start();
-        await renamed.Append("two");
-        await renamed.Flood.Listen("new", Handle);
+        await renamed.Publish("two");
+        await renamed.Orders.OnEachAsync(Handle, new() { DurableName = "new" });
 
         await Eventually.Holds(() => handled.Count == 2, "the subscription resumes from its offset");
         Assert.Equal(["one", "two"], handled);
 
-        Task Handle(FloodMessage message)
-        {
-            handled.Enqueue(message.AsText());
-            return Task.CompletedTask;
-        }
+        void Handle(MessageContext<string> order) => handled.Enqueue(order.Value);
     }
 
     private static void Sql(RestartableNode node, string text) => Number(node, text);

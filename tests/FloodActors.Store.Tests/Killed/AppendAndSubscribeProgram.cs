@@ -15,15 +15,17 @@ internal static class AppendAndSubscribeProgram
         await File.AppendAllLinesAsync(file, [Started]);
         var handled = new StreamWriter(file, append: true) { AutoFlush = true };
         var (system, flood) = ProcessFlood.Start(name, folder, port, peers);
-        await flood.Listen("audit", message => handled.WriteLineAsync(message.AsText()), replay: true);
+        var texts = flood.Topic<string>("texts");
+        await texts.SubscribeAsync(
+            text => handled.WriteLineAsync(text.Value), new() { DurableName = "audit", Start = StartPosition.Oldest });
 
         var leaves = Task.Run(async () => await Console.In.ReadToEndAsync());
         using var pause = new PeriodicTimer(TimeSpan.FromMilliseconds(Math.Max(1, pauseMs)));
         for (var number = 0; pauseMs > 0 && !leaves.IsCompleted; number++)
         {
             var text = $"{name} {Environment.ProcessId} {number}";
-            if (number % 5 > 0) flood.Append(text);
-            else if (await flood.AppendAsync(text, FloodActors.DurabilityLevel.OnDisk) is Appended { IsOnDisk: true })
+            if (number % 5 > 0) await texts.AppendAsync(text);
+            else if (await texts.AppendAsync(text, DurabilityLevel.OnDisk) is Appended { IsOnDisk: true })
                 Console.WriteLine(KillableNodeProcess.SavedPrefix + text);
             await pause.WaitForNextTickAsync();
         }

@@ -71,10 +71,9 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
     {
         await using var node = new RestartableNode("shop", Folder);
         node.Start();
-        await node.Flood.ListenAsync(
-            "billing", _ => Task.FromException(new IOException("down")), new SubscriberOptions { Attempts = 1 });
+        await FailEveryMessageAsync(node);
         // The first message fills a page.
-        foreach (var text in new[] { new string('1', 1 << 20), "two" }) await node.Append(text);
+        foreach (var text in new[] { new string('1', 1 << 20), "two" }) await node.Publish(text);
         using var queues = FloodSetAsideFile.Open(node.File);
         await Eventually.HoldsAsync(async () => (await queues.SetAsideAsync("billing")).Count == 2, "both have failed");
         await node.Leave();
@@ -86,8 +85,8 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
         Assert.Equal(2, await queue.CountAsync());
         Assert.Equal(1 << 20, Assert.Single(await queue.ListAsync(limit: 1)).Message.AsText().Length);
         // Reading the damaged entry logs it. The log keeps its order, so that line would come before this warning.
-        await node.Flood.Topic<string>("marker.*").ListenAsync(_ => { });
-        await Eventually.Holds(() => node.Log.Any(line => line.Contains("marker.*")), "the marker is logged");
+        await node.Flood.Topic<string>("marker*").OnEachAsync(_ => { });
+        await Eventually.Holds(() => node.Log.Any(line => line.Contains("marker*")), "the marker is logged");
         Assert.DoesNotContain(node.Log, line => line.Contains("is damaged"));
 
         Assert.Single(await queue.ListAsync());
@@ -99,9 +98,8 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
     {
         await using var node = new RestartableNode("shop", Folder);
         node.Start();
-        await node.Flood.ListenAsync(
-            "billing", _ => Task.FromException(new IOException("down")), new SubscriberOptions { Attempts = 1 });
-        foreach (var text in new[] { "one", "two", "three" }) await node.Append(text);
+        await FailEveryMessageAsync(node);
+        foreach (var text in new[] { "one", "two", "three" }) await node.Publish(text);
         using var queues = FloodSetAsideFile.Open(node.File);
         await Eventually.HoldsAsync(async () => (await queues.SetAsideAsync("billing")).Count == 3, "all have failed");
         var damaged = (await queues.SetAsideAsync("billing")).Single(one => one.Message.AsText() == "two").Message;
@@ -117,11 +115,8 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
         queues.Retry("billing");
         node.Start();
         var handled = new ConcurrentQueue<string>();
-        await node.Flood.ListenAsync("billing", message =>
-        {
-            handled.Enqueue(message.AsText());
-            return Task.CompletedTask;
-        });
+        await node.Flood.Topic<string>(">")
+            .OnEachAsync(order => handled.Enqueue(order.Value), new() { DurableName = "billing" });
         await Eventually.Holds(() => handled.Count >= 2, "the intact dead letters are redelivered");
         Assert.Equal(["one", "three"], handled);
         await Eventually.Holds(() => node.Log.Contains(defect), "the damaged dead letter is logged");
@@ -134,9 +129,8 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
     {
         await using var node = new RestartableNode("shop", Folder);
         node.Start();
-        await node.Flood.ListenAsync(
-            "billing", _ => Task.FromException(new IOException("down")), new SubscriberOptions { Attempts = 1 });
-        foreach (var text in new[] { "one", "two" }) await node.Append(text);
+        await FailEveryMessageAsync(node);
+        foreach (var text in new[] { "one", "two" }) await node.Publish(text);
         using var queues = FloodSetAsideFile.Open(node.File);
         await Eventually.HoldsAsync(async () => (await queues.SetAsideAsync("billing")).Count == 2, "all have failed");
         var damaged = (await queues.SetAsideAsync("billing"))[0].Message;
@@ -151,6 +145,9 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
         await Eventually.HoldsAsync(async () => !(await file.CheckAsync()).Any(), "the damaged one is discarded");
         Assert.Single(await queue.ListAsync());
     }
+
+    private static Task FailEveryMessageAsync(RestartableNode node) => node.Flood.SubscribeAsync<string>(
+        ">", _ => throw new IOException("down"), new() { DurableName = "billing", MaxAttempts = 1 });
 
     private void RunNode(long from, int count)
     {

@@ -10,8 +10,8 @@ public sealed class DurableActorTests : StoreTestBase
 
     private readonly ConcurrentQueue<string> _handled = new();
 
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task Handler_timeout_does_not_count_the_time_a_message_waits_in_the_actors_mailbox(bool usesContext)
+    [Fact]
+    public async Task Handler_timeout_does_not_count_the_time_a_message_waits_in_the_actors_mailbox()
     {
         await using var node = Start();
         var jobs = node.Flood.Topic<string>("jobs");
@@ -19,8 +19,8 @@ public sealed class DurableActorTests : StoreTestBase
         var (busy, silent) = (Create(node), node.Create(Props.Empty));
         busy.Tell(release.Task);
         var timeout = TimeSpan.FromMilliseconds(300);
-        await Subscribe(jobs, "busy", busy, timeout, usesContext);
-        await Subscribe(jobs, "silent", silent, 2 * timeout, usesContext);
+        await Subscribe(jobs, "busy", busy, timeout);
+        await Subscribe(jobs, "silent", silent, 2 * timeout);
         await jobs.AppendAsync("job");
 
         // The actor that never replies has the longer timeout. Once that timeout fires, the busy actor's timeout would
@@ -32,12 +32,12 @@ public sealed class DurableActorTests : StoreTestBase
         await Eventually.Holds(() => _handled.Contains("job"), "the busy actor handles the message");
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task Exception_of_an_actor_is_the_reason_of_the_dead_letter(bool usesContext)
+    [Fact]
+    public async Task Exception_of_an_actor_is_the_reason_of_the_dead_letter()
     {
         await using var node = Start();
         var jobs = node.Flood.Topic<string>("jobs");
-        await Subscribe(jobs, "billing", Create(node), Never, usesContext);
+        await Subscribe(jobs, "billing", Create(node), Never);
         await jobs.AppendAsync("bad");
         await Eventually.Holds(() => DeadLetters(node).Any(), "the message is dead-lettered");
         Assert.Equal("no such customer", Assert.Single(DeadLetters(node)).Reason);
@@ -50,8 +50,11 @@ public sealed class DurableActorTests : StoreTestBase
         var jobs = node.Flood.Topic<string>("jobs");
         var release = new TaskCompletionSource();
         await jobs.SubscribeAsync(
-            "billing", node.Create(Props.Create(() => new NeverFinishingHandlerActor(release.Task))),
-            new SubscriberOptions { Attempts = 2, AnswerWithin = TimeSpan.FromMilliseconds(100) });
+            node.Create(Props.Create(() => new NeverFinishingHandlerActor(release.Task))),
+            new SubscriptionOptions
+            {
+                DurableName = "billing", MaxAttempts = 2, HandlerTimeout = TimeSpan.FromMilliseconds(100),
+            });
         await jobs.AppendAsync("job");
         await Eventually.Holds(() => DeadLetters(node).Any(), "the message is dead-lettered");
         Assert.Contains("did not answer within", Assert.Single(DeadLetters(node)).Reason);
@@ -63,7 +66,9 @@ public sealed class DurableActorTests : StoreTestBase
     {
         await using var node = Start();
         var jobs = node.Flood.Topic<string>("jobs");
-        await jobs.SubscribeAsync("billing", Create(node), new SubscriberOptions { AnswerWithin = Never });
+        await jobs.SubscribeAsync(
+            Create(node),
+            new SubscriptionOptions { DurableName = "billing", MaxAttempts = null, HandlerTimeout = Never });
         await jobs.AppendAsync("invalid");
         await Eventually.Holds(() => DeadLetters(node).Any(), "the message is dead-lettered");
         Assert.Equal("never valid", Assert.Single(DeadLetters(node)).Reason);
@@ -75,7 +80,7 @@ public sealed class DurableActorTests : StoreTestBase
         await using var node = Start();
         var jobs = node.Flood.Topic<string>("jobs");
         var (actor, release) = (Create(node), new TaskCompletionSource());
-        await Subscribe(jobs, "billing", actor, Never, usesContext: true);
+        await Subscribe(jobs, "billing", actor, Never);
         actor.Tell(release.Task);
         await jobs.AppendAsync("job");
         var cell = ((ActorRefWithCell)actor).Underlying;
@@ -87,22 +92,12 @@ public sealed class DurableActorTests : StoreTestBase
         Assert.Empty(DeadLetters(node));
     }
 
-    [Theory]
-    [InlineData("name", false), InlineData("name", true)]
-    [InlineData(nameof(SubscriberOptions), false), InlineData(nameof(SubscriberOptions), true)]
-    [InlineData(nameof(SubscriptionOptions), false), InlineData(nameof(SubscriptionOptions), true)]
-    public async Task New_actor_takes_over_the_durable_subscription_of_an_actor_that_is_stopping(
-        string overload, bool usesPoisonPill)
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task New_actor_takes_over_the_durable_subscription_of_an_actor_that_is_stopping(bool usesPoisonPill)
     {
         await using var node = Start();
         var jobs = node.Flood.Topic<string>("jobs");
-        Task Hold(IActorRef actor) => overload switch
-        {
-            nameof(SubscriptionOptions) =>
-                jobs.SubscribeAsync(actor, new SubscriptionOptions { DurableName = "billing" }),
-            nameof(SubscriberOptions) => jobs.SubscribeAsync("billing", actor, new SubscriberOptions()),
-            _ => jobs.SubscribeAsync("billing", actor),
-        };
+        Task Hold(IActorRef actor) => jobs.SubscribeAsync(actor, new SubscriptionOptions { DurableName = "billing" });
         var old = Create(node);
         await Hold(old);
         await Assert.ThrowsAsync<InvalidOperationException>(() => Hold(Create(node)));
@@ -123,11 +118,9 @@ public sealed class DurableActorTests : StoreTestBase
     private static IEnumerable<MessageSetAside> DeadLetters(RestartableNode node) =>
         node.Events.OfType<MessageSetAside>();
 
-    private static Task Subscribe(
-        FloodTopic<string> topic, string name, IActorRef actor, TimeSpan timeout, bool usesContext) => usesContext
-        ? topic.SubscribeAsync(
-            actor, new SubscriptionOptions { DurableName = name, MaxAttempts = 1, HandlerTimeout = timeout })
-        : topic.SubscribeAsync(name, actor, new SubscriberOptions { Attempts = 1, AnswerWithin = timeout });
+    private static Task Subscribe(FloodTopic<string> topic, string name, IActorRef actor, TimeSpan timeout) =>
+        topic.SubscribeAsync(
+            actor, new SubscriptionOptions { DurableName = name, MaxAttempts = 1, HandlerTimeout = timeout });
 
     private RestartableNode Start()
     {
@@ -150,7 +143,7 @@ public sealed class DurableActorTests : StoreTestBase
 
     private sealed class NeverFinishingHandlerActor : ReceiveActor
     {
-        public NeverFinishingHandlerActor(Task release) => ReceiveAsync<TopicMessage<string>>(_ => release);
+        public NeverFinishingHandlerActor(Task release) => ReceiveAsync<MessageContext<string>>(_ => release);
     }
 
     private sealed class JobHandlerActor : ReceiveActor
@@ -163,7 +156,6 @@ public sealed class DurableActorTests : StoreTestBase
                 gate.Entered.SetResult();
                 gate.Open.Wait();
             });
-            Receive<TopicMessage<string>>(message => Handle(message.Value));
             Receive<MessageContext<string>>(context => Handle(context.Value));
 
             void Handle(string job)

@@ -5,9 +5,7 @@ using FloodActors.Subscriptions;
 
 namespace FloodActors.Store.Tests;
 
-/// <summary>
-/// Tests where a durable subscription starts, and that neither a crash nor a full dead-letter queue stops delivery.
-/// </summary>
+/// <summary>Tests the attempts of a durable subscription across crashes, and a full dead-letter queue.</summary>
 public sealed class DurableDeliveryTests : StoreTestBase
 {
     private static readonly AsyncLocal<string?> Tenant = new();
@@ -25,7 +23,7 @@ public sealed class DurableDeliveryTests : StoreTestBase
             await using var node = Start();
             var jobs = node.Flood.Topic<string>("jobs");
             var ended = new TaskCompletionSource<string?>(TaskCreationOptions.RunContinuationsAsynchronously);
-            await jobs.ListenAsync("billing", Handle, new SubscriberOptions { Attempts = limit });
+            var billing = await jobs.SubscribeAsync(Handle, new() { DurableName = "billing", MaxAttempts = limit });
             if (run == 0)
             {
                 string[] all = ["good", "poison 1", "poison 2", "last"];
@@ -41,17 +39,17 @@ public sealed class DurableDeliveryTests : StoreTestBase
             }
             Assert.Equal([.. Enumerable.Repeat("poison 1", calls), .. Enumerable.Repeat("poison 2", calls)], attempts);
             await Eventually.HoldsAsync(
-                async () => (await node.Flood.SetAsideAsync("billing", "jobs")).Count == 2, "both are dead-lettered");
-            var deadLetters = await node.Flood.SetAsideAsync("billing", "jobs");
+                async () => (await billing.DeadLetters.ListAsync()).Count == 2, "both are dead-lettered");
+            var deadLetters = await billing.DeadLetters.ListAsync();
             Assert.Equal(["poison 1", "poison 2"], deadLetters.Select(one => one.Message.AsText()));
             Assert.All(deadLetters, one => Assert.Contains($"process ended during attempt {calls}", one.Reason));
 
             isFixed = true;
-            await node.Flood.RetryAsync("billing", "jobs");
+            await billing.DeadLetters.RetryAsync();
             await Eventually.Holds(() => _handled.Count == 2, "a retry calls the handler again");
             return;
 
-            Task Handle(TopicMessage<string> job)
+            Task Handle(MessageContext<string> job)
             {
                 if (isFixed) return this.Handle(job.Value);
                 if (job.Value == "last") ended.SetResult(null);
@@ -63,41 +61,21 @@ public sealed class DurableDeliveryTests : StoreTestBase
     }
 
     [Fact]
-    public async Task Subscribers_without_options_keep_running_when_undecodable_messages_fill_the_dead_letter_queue()
+    public async Task Subscription_pauses_while_undecodable_messages_fill_the_dead_letter_queue()
     {
-        const int Unreadable = DeadLetterQueues.MaxPerSubscription + 1000;
         await using var node = Start();
-        var (orders, other) = (node.Flood.Topic<string>("orders"), node.Flood.Topic<int>("orders"));
-        var reported = 0;
-        await orders.Listen("callback", _ => Handle("callback"), onEvent: _ => Interlocked.Increment(ref reported));
-        var loop = orders.MessagesAsync("loop").FirstAsync().AsTask();
-        await orders.SubscribeAsync("actor", node.Create(Props.Create(() => new DeliveryRecordingActor(_handled))));
-        for (var i = 0; i < Unreadable; i += 1000)
-            await Task.WhenAll(Enumerable.Range(i, 1000).Select(number => other.AppendAsync(number)));
-        await orders.AppendAsync("readable");
+        var billing = await node.Orders.SubscribeAsync(order => Handle(order.Value), new() { DurableName = "billing" });
+        var other = node.Flood.Topic<int>("orders");
+        foreach (var numbers in Enumerable.Range(0, DeadLetterQueues.MaxPerSubscription + 1000).Chunk(1000))
+            await Task.WhenAll(numbers.Select(number => other.AppendAsync(number)));
+        await node.Publish("readable");
 
-        await loop.WaitAsync(Eventually.DefaultTimeout);
-        await Eventually.Holds(() => _handled.Count == 2, "the readable message is handled");
-        Assert.Equal(Unreadable, reported);
         await Eventually.Holds(
-            () => node.Log.Count(line => line.Contains("skipped (1 so far)", StringComparison.Ordinal)) == 3,
-            "each subscriber is named in a warning");
-        Assert.All(
-            await node.Flood.SubscribersAsync(),
-            one => Assert.Equal(DeadLetterQueues.MaxPerSubscription, one.SetAside));
-    }
-
-    [Fact]
-    public async Task New_durable_enumeration_starts_when_it_is_created_and_an_existing_one_resumes_at_its_offset()
-    {
-        await using var node = Start();
-        var jobs = node.Flood.Topic<string>("jobs");
-        await jobs.AppendAsync("before");
-        var messages = jobs.MessagesAsync("billing");
-        await jobs.AppendAsync("between");
-        Assert.Equal("between", await FirstAsync(messages));
-        // The loop did not ask for another message, so the first one is not acknowledged.
-        Assert.Equal("between", await FirstAsync(jobs.MessagesAsync("billing")));
+            () => node.Events.OfType<SubscriberStuck>().Any(stuck => stuck.Reason!.Contains("queue is full")),
+            "the full queue is reported");
+        Assert.Empty(_handled);
+        await billing.DeadLetters.DiscardAsync();
+        await Eventually.Holds(() => _handled.Contains("readable"), "delivery resumes");
     }
 
     [Fact]
@@ -107,13 +85,13 @@ public sealed class DurableDeliveryTests : StoreTestBase
         using var request = new Activity("request").Start();
         await using var node = Start();
         var jobs = node.Flood.Topic<string>("jobs");
-        await jobs.ListenAsync("billing", async job =>
+        await jobs.SubscribeAsync(async job =>
         {
             await Handle($"{Tenant.Value}{Activity.Current?.OperationName}");
             Tenant.Value = "an earlier attempt";
             await Task.Yield();
             if (_handled.Count == 1) throw new RetryAfterException(TimeSpan.Zero);
-        }, new SubscriberOptions { Attempts = 5 });
+        }, new() { DurableName = "billing", MaxAttempts = 5 });
         await jobs.AppendAsync("first");
         await jobs.AppendAsync("second");
         await Eventually.Holds(() => _handled.Count == 3, "three calls have run");
@@ -124,18 +102,15 @@ public sealed class DurableDeliveryTests : StoreTestBase
     public async Task File_that_counts_delivery_attempts_is_deleted_at_shutdown_if_no_message_is_in_progress()
     {
         await using var node = Start();
-        var subscription = await node.Flood.ListenAsync(
-            "billing", message => Handle(message.AsText()), new SubscriberOptions { Attempts = 2 });
-        await node.Append("job");
+        var subscription = await node.Orders.SubscribeAsync(
+            order => Handle(order.Value), new() { DurableName = "billing", MaxAttempts = 2 });
+        await node.Publish("job");
         await Eventually.Holds(() => !_handled.IsEmpty, "the message is handled");
         await subscription.DisposeAsync();
         Assert.True(System.IO.File.Exists($"{node.File}-attempts"));
         await node.Leave();
         Assert.False(System.IO.File.Exists($"{node.File}-attempts"));
     }
-
-    private static async Task<string> FirstAsync(IAsyncEnumerable<TopicMessage<string>> messages) =>
-        (await messages.FirstAsync().AsTask().WaitAsync(Eventually.DefaultTimeout)).Value;
 
     private Task Handle(string text)
     {
@@ -148,14 +123,5 @@ public sealed class DurableDeliveryTests : StoreTestBase
         var node = new RestartableNode("a", Folder);
         node.Start();
         return node;
-    }
-
-    private sealed class DeliveryRecordingActor : ReceiveActor
-    {
-        public DeliveryRecordingActor(ConcurrentQueue<string> handled)
-        {
-            Receive<TopicMessage<string>>(_ => handled.Enqueue("actor"));
-            ReceiveAny(_ => { });
-        }
     }
 }

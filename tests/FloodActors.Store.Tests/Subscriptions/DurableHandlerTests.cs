@@ -150,7 +150,7 @@ public sealed class DurableHandlerTests : InFolder, IAsyncLifetime
             Audit with { MaxAttempts = 1 });
         await Orders.AppendAsync("bad", "key");
         await DeadLettersAsync(subscription, 1);
-        await Orders.RemoveAsync("key");
+        await Orders.RemoveKeyAsync("key");
         await DeadLettersAsync(subscription, 0);
         _calls.Clear();
         await Orders.PublishAsync("a");

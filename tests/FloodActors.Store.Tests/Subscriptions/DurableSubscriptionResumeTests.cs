@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Reflection;
 using Akka.Actor;
 
 namespace FloodActors.Store.Tests;
@@ -7,6 +6,8 @@ namespace FloodActors.Store.Tests;
 /// <summary>Durable subscriptions resume from their committed offsets.</summary>
 public sealed class DurableSubscriptionResumeTests : InFolder
 {
+    private static readonly SubscriptionOptions Billing = new() { DurableName = "billing" };
+
     private readonly ConcurrentQueue<string> _handled = new();
 
     [Fact]
@@ -14,15 +15,15 @@ public sealed class DurableSubscriptionResumeTests : InFolder
     {
         await using var node = new RestartableNode("a", Folder);
         node.Start();
-        await node.Append("before"); // a new subscription does not receive this
-        await node.Flood.Listen("billing", Handle);
-        for (var i = 0; i < 300; i++) await node.Append($"m{i}");
+        await node.Publish("before"); // a new subscription does not receive this
+        await node.Orders.SubscribeAsync(Handle, Billing);
+        for (var i = 0; i < 300; i++) await node.Publish($"m{i}");
         await node.Leave();
         var first = _handled.Count;
         node.Start();
-        await node.Append("while away");
-        await node.Flood.Listen("billing", Handle);
-        await node.Append("last");
+        await node.Publish("while away");
+        await node.Orders.SubscribeAsync(Handle, Billing);
+        await node.Publish("last");
 
         await Eventually.Holds(() => _handled.Contains("last"), "the last message is handled");
         Assert.InRange(first, 0, 300);
@@ -35,14 +36,11 @@ public sealed class DurableSubscriptionResumeTests : InFolder
         await using var node = new RestartableNode("a", Folder);
         node.Start();
         var (attempts, others) = (0, new ConcurrentQueue<string>());
-        await node.Flood.Listen("billing", message =>
-            message.AsText() == "bad" && ++attempts < 3 ? throw new IOException("not now") : Handle(message));
-        await node.Flood.Listen("other", message =>
-        {
-            others.Enqueue(message.AsText());
-            return Task.CompletedTask;
-        });
-        foreach (var text in new[] { "good", "bad", "next" }) await node.Append(text);
+        await node.Orders.SubscribeAsync(
+            order => order.Value == "bad" && ++attempts < 3 ? throw new IOException("not now") : Handle(order),
+            Billing);
+        await node.Orders.OnEachAsync(order => others.Enqueue(order.Value), new() { DurableName = "other" });
+        foreach (var text in new[] { "good", "bad", "next" }) await node.Publish(text);
 
         await Eventually.Holds(() => others.Count == 3, "the other subscriber has all messages");
         await Eventually.Holds(() => _handled.Count == 3, "the failing subscriber has all messages");
@@ -63,41 +61,16 @@ public sealed class DurableSubscriptionResumeTests : InFolder
         {
             Initial = TimeSpan.FromMilliseconds(1), Multiplier = 1e9, Max = TimeSpan.FromDays(1),
         };
-        var options = new SubscriberOptions();
-        typeof(SubscriberOptions).GetProperty("Backoff", BindingFlags.Instance | BindingFlags.NonPublic)!
-            .SetValue(options, backoff);
-        var billing = await node.Flood.ListenAsync(
-            "billing", _ => ++attempts < 2 ? throw new IOException("not now") : call.Task, options);
-        await node.Append("one");
+        var billing = await node.Orders.SubscribeAsync(
+            _ => ++attempts < 2 ? throw new IOException("not now") : call.Task, Billing with { Backoff = backoff });
+        await node.Publish("one");
         await Eventually.Holds(() => attempts == 2, "the last call has begun");
         await Task.Run(call.SetCanceled); // returns once the subscription has observed the cancellation
         await billing.DisposeAsync();
 
         Assert.Equal((2, 1), (attempts, (await node.Flood.StatsAsync()).CallbackFailures));
-        await node.Flood.Listen("billing", Handle);
+        await node.Orders.SubscribeAsync(Handle, Billing);
         await Eventually.Holds(() => _handled.Contains("one"), "the message is redelivered");
-    }
-
-    [Fact]
-    public async Task Breaking_out_of_an_await_foreach_loop_causes_its_last_message_to_be_redelivered()
-    {
-        await using var node = new RestartableNode("a", Folder);
-        node.Start();
-        foreach (var text in new[] { "one", "two", "three" }) await node.Append(text);
-        await foreach (var message in node.Flood.MessagesAsync("reader", replay: true))
-        {
-            _handled.Enqueue(message.AsText());
-            if (message.AsText() == "two") break;
-        }
-        await node.Leave();
-        node.Start();
-        await foreach (var message in node.Flood.MessagesAsync("reader"))
-        {
-            _handled.Enqueue(message.AsText());
-            if (message.AsText() == "three") break;
-        }
-
-        Assert.Equal(["one", "two", "two", "three"], _handled);
     }
 
     [Fact]
@@ -106,15 +79,15 @@ public sealed class DurableSubscriptionResumeTests : InFolder
         var began = DateTimeOffset.UtcNow;
         await using var node = new RestartableNode("a", Folder);
         node.Start();
-        var topic = node.Flood.Topic<string>("orders");
-        var first = await node.Flood.Listen("billing", Handle);
-        await topic.Listen("billing", _ => Task.CompletedTask);
+        var all = node.Flood.Topic<string>(">");
+        var first = await all.SubscribeAsync(Handle, Billing);
+        await node.Orders.SubscribeAsync(Handle, Billing);
 
-        var taken = await Assert.ThrowsAsync<InvalidOperationException>(() => node.Flood.Listen("billing", Handle));
+        var taken = await Assert.ThrowsAsync<InvalidOperationException>(() => all.SubscribeAsync(Handle, Billing));
         Assert.Contains("'billing'", taken.Message);
         await first.DisposeAsync();
-        await node.Flood.Listen("billing", Handle);
-        var here = await node.Flood.SubscribersAsync();
+        await all.SubscribeAsync(Handle, Billing);
+        var here = await node.Flood.Store.ListSubscriptionsAsync();
         Assert.Equal(
             [("billing", null, true), ("billing", "orders", true)],
             here.OrderBy(s => s.Topic).Select(s => (s.Name, s.Topic, s.IsPresent)));
@@ -122,7 +95,8 @@ public sealed class DurableSubscriptionResumeTests : InFolder
 
         await using var bare = new RestartableNode("b", Folder, settings => settings with { StorePath = "" });
         bare.Start();
-        var storeless = await Assert.ThrowsAsync<InvalidOperationException>(() => bare.Flood.Listen("x", Handle));
+        var storeless = await Assert.ThrowsAsync<InvalidOperationException>(
+            () => bare.Orders.SubscribeAsync(Handle, Billing));
         Assert.Contains("flood.store.path", storeless.Message);
     }
 
@@ -131,12 +105,12 @@ public sealed class DurableSubscriptionResumeTests : InFolder
     {
         await using var node = new RestartableNode("a", Folder);
         node.Start();
-        await using (await node.Flood.Listen(new FloodCallbacks())) await node.Append("one");
+        await using (await node.Orders.SubscribeAsync(Handle)) await node.Publish("one");
 
         var two = Assert.IsType<Appended>(await node.Flood.AppendAsync("two", DurabilityLevel.OnDisk));
         Assert.True(two.IsOnDisk);
         Assert.Empty(node.Events.OfType<StoreFailed>());
-        Assert.Empty(await node.Flood.SubscribersAsync());
+        Assert.Empty(await node.Flood.Store.ListSubscriptionsAsync());
     }
 
     [Fact]
@@ -170,39 +144,41 @@ public sealed class DurableSubscriptionResumeTests : InFolder
     }
 
     [Fact]
-    public async Task Messages_in_the_mailbox_of_a_stopped_actor_are_redelivered()
+    public async Task Messages_that_a_stopped_actor_has_not_acknowledged_are_redelivered()
     {
         await using var node = new RestartableNode("a", Folder);
         node.Start();
-        foreach (var text in new[] { "one", "two" }) await node.Append(text);
-        await node.Flood.AppendAsync("three", DurabilityLevel.OnDisk); // puts all three in one batch
+        foreach (var text in new[] { "one", "two" }) await node.Publish(text);
+        await node.Orders.AppendAsync("three", DurabilityLevel.OnDisk); // puts all three in one batch
         var first = node.Create(Props.Create(() => new SelfStoppingSubscriberActor(_handled, "one")));
-        await node.Flood.Subscribe("billing", first, replay: true);
+        await node.Orders.SubscribeAsync(first, Billing with { Start = StartPosition.Oldest });
         await Eventually.HoldsAsync(
-            async () => (await node.Flood.SubscribersAsync()).All(subscriber => !subscriber.IsPresent), "it has ended");
-        await node.Flood.Subscribe(
-            "billing", node.Create(Props.Create(() => new SelfStoppingSubscriberActor(_handled, null))));
+            async () => (await node.Flood.Store.ListSubscriptionsAsync()).All(subscriber => !subscriber.IsPresent),
+            "it has ended");
+        await node.Orders.SubscribeAsync(
+            node.Create(Props.Create(() => new SelfStoppingSubscriberActor(_handled, null))), Billing);
 
         await Eventually.Holds(() => _handled.Contains("three"), "the last message is handled");
         Assert.Equal(["one", "one", "two", "three"], _handled);
     }
 
     /// <summary>
-    /// An actor that records the messages that it receives, and stops itself after the message <c>last</c>.
+    /// An actor that records the messages that it receives, and stops instead of replying to the message <c>last</c>.
     /// </summary>
     private sealed class SelfStoppingSubscriberActor : ReceiveActor
     {
         public SelfStoppingSubscriberActor(ConcurrentQueue<string> handled, string? last) =>
-            Receive<MessageAppended>(appended =>
-        {
-            handled.Enqueue(appended.Message.AsText());
-            if (appended.Message.AsText() == last) Context.Stop(Self);
-        });
+            Receive<MessageContext<string>>(order =>
+            {
+                handled.Enqueue(order.Value);
+                if (order.Value == last) Context.Stop(Self);
+                else Sender.Tell("done");
+            });
     }
 
-    private Task Handle(FloodMessage message)
+    private Task Handle(MessageContext<string> order)
     {
-        _handled.Enqueue(message.AsText());
+        _handled.Enqueue(order.Value);
         return Task.CompletedTask;
     }
 }

@@ -12,7 +12,7 @@ public sealed class LossNoticeTests : InFolder
         await using var source = new RestartableNode(
             "a", Folder, s => s with { StorePath = "", Capacity = 10, CatchUpWindow = TimeSpan.Zero });
         await using var node = new RestartableNode("b", Folder);
-        ConcurrentQueue<FloodEvent> events = new(), ofTopic = new(), ofHandler = new(), ofPattern = new();
+        ConcurrentQueue<FloodEvent> ofHandler = new(), ofPattern = new();
         ConcurrentQueue<FloodEvent> ofPlain = new(), ofLive = new();
         ConcurrentQueue<int> live = new();
         source.Start();
@@ -25,7 +25,7 @@ public sealed class LossNoticeTests : InFolder
 
         await StartAsync();
 
-        ConcurrentQueue<FloodEvent>[] all = [events, ofTopic, ofHandler, ofPattern];
+        ConcurrentQueue<FloodEvent>[] all = [ofHandler, ofPattern];
         await Eventually.Holds(() => all.All(queue => !queue.IsEmpty), "the subscriptions are notified");
         Assert.All(all, queue => Assert.Equal([new MessagesMissed(40)], queue));
         await Eventually.Holds(() => node.Log.Any(line => line.Contains("missed 40")), "the node logs the loss");
@@ -37,10 +37,6 @@ public sealed class LossNoticeTests : InFolder
         async Task StartAsync()
         {
             node.Start();
-            await node.Flood.ListenAsync(
-                "audit", _ => Task.CompletedTask, new SubscriberOptions { OnEvent = events.Enqueue });
-            await node.Flood.Topic<int>("quiet").ListenAsync(
-                "listener", _ => Task.CompletedTask, new SubscriberOptions { OnEvent = ofTopic.Enqueue });
             await node.Flood.SubscribeAsync<int>(
                 "quiet", _ => Task.CompletedTask, new() { DurableName = "exact", OnMessagesLost = ofHandler.Enqueue });
             await node.Flood.SubscribeAsync<int>(

@@ -10,20 +10,18 @@ public sealed class SubscriptionNameTests : InFolder
     /// A parent actor creates children that subscribe under the same name. It waits for each child to terminate before
     /// it creates the next.
     /// </summary>
-    [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task Replacement_child_actor_takes_over_the_subscription_name(bool answers)
+    [Fact]
+    public async Task Replacement_child_actor_takes_over_the_subscription_name()
     {
         await using var node = new RestartableNode("a", Folder);
         node.Start();
         const int Children = 160;
         var subscribed = new ConcurrentQueue<string>();
-        node.Create(Props.Create(() => new SubscriberRespawningActor(node.Flood, Children, subscribed, answers)));
+        node.Create(Props.Create(() => new SubscriberRespawningActor(node.Flood, Children, subscribed)));
 
         await Eventually.Holds(() => subscribed.Count == Children, "each child has subscribed, or was refused");
         Assert.All(subscribed, outcome => Assert.Equal("", outcome));
-        Assert.Single(await node.Flood.SubscribersAsync());
+        Assert.Single(await node.Flood.Store.ListSubscriptionsAsync());
     }
 
     [Fact]
@@ -32,20 +30,20 @@ public sealed class SubscriptionNameTests : InFolder
         await using var node = new RestartableNode(
             "a", Folder, settings => settings with { ListenerMaxNames = 3 });
         node.Start();
-        for (var i = 0; i < 3; i++) await node.Flood.Listen($"tenant {i}", _ => Task.CompletedTask);
-        var refused = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => node.Flood.Listen("tenant 3", _ => Task.CompletedTask));
+        Task Subscribe(string name) => node.Orders.OnEachAsync(_ => { }, new() { DurableName = name });
+        for (var i = 0; i < 3; i++) await Subscribe($"tenant {i}");
+        var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => Subscribe("tenant 3"));
         Assert.Contains("flood.listener.max-names", refused.Message);
 
         await node.Append("still here");
-        Assert.Equal(3, (await node.Flood.SubscribersAsync()).Count);
+        Assert.Equal(3, (await node.Flood.Store.ListSubscriptionsAsync()).Count);
     }
 
     private sealed class SubscriberRespawningActor : ReceiveActor
     {
         private int _made;
 
-        public SubscriberRespawningActor(Flood flood, int max, ConcurrentQueue<string> subscribed, bool answers)
+        public SubscriberRespawningActor(Flood flood, int max, ConcurrentQueue<string> subscribed)
         {
             Make();
             Receive<Terminated>(_ =>
@@ -56,15 +54,14 @@ public sealed class SubscriptionNameTests : InFolder
             void Make()
             {
                 _made++;
-                Context.Watch(
-                    Context.ActorOf(Props.Create(() => new SubscribeThenStopActor(flood, subscribed, answers))));
+                Context.Watch(Context.ActorOf(Props.Create(() => new SubscribeThenStopActor(flood, subscribed))));
             }
         }
     }
 
     private sealed class SubscribeThenStopActor : ReceiveActor
     {
-        public SubscribeThenStopActor(Flood flood, ConcurrentQueue<string> subscribed, bool answers)
+        public SubscribeThenStopActor(Flood flood, ConcurrentQueue<string> subscribed)
         {
             var self = Self;
             Receive<string>(outcome =>
@@ -72,9 +69,7 @@ public sealed class SubscriptionNameTests : InFolder
                 subscribed.Enqueue(outcome);
                 Context.Stop(Self);
             });
-            (answers
-                ? flood.SubscribeAsync("billing", self, new SubscriberOptions { Attempts = 3 })
-                : flood.SubscribeAsync("billing", self))
+            flood.Topic<string>("orders").SubscribeAsync(self, new SubscriptionOptions { DurableName = "billing" })
                 .ContinueWith(task => task.Exception?.GetBaseException().Message ?? "", TaskScheduler.Default)
                 .PipeTo(self);
         }

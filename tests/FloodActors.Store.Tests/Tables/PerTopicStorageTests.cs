@@ -227,12 +227,12 @@ public sealed class PerTopicStorageTests : StoreTestBase
         foreach (var key in (string?[])[null, "EUR/USD"])
         {
             var rejected = Assert.IsType<Rejected>(
-                await prices.AppendAsync("1.09", new AppendOptions { Key = key, Until = DurabilityLevel.OnDisk }));
+                await prices.AppendAsync("1.09", DurabilityLevel.OnDisk, key));
             Assert.Equal(RejectReason.NoStore, rejected.Rejection.Reason);
             Assert.Contains("'prices.*: store = off'", rejected.Rejection.Message, StringComparison.Ordinal);
         }
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(
-            () => prices.ListenAsync("billing", _ => Task.CompletedTask));
+            () => prices.OnEachAsync(_ => { }, new() { DurableName = "billing" }));
         Assert.Contains("'prices.*: store = off'", refused.Message, StringComparison.Ordinal);
         Assert.True((await Topic(node, "orders").AppendAsync("one", DurabilityLevel.OnDisk)).IsOnDisk());
     }
@@ -246,13 +246,16 @@ public sealed class PerTopicStorageTests : StoreTestBase
         });
         node.Start();
         var (gate, told, missed) = (new TaskCompletionSource(), 0L, 0L);
-        await Topic(node, "prices.eur").ListenAsync(
+        await Topic(node, "prices.eur").OnEachAsync(
             _ =>
             {
                 gate.Task.Wait();
                 Interlocked.Increment(ref told);
             },
-            happened => Interlocked.Add(ref missed, Assert.IsType<SubscriberLagged>(happened).Skipped));
+            new()
+            {
+                OnMessagesLost = loss => Interlocked.Add(ref missed, Assert.IsType<SubscriberLagged>(loss).Skipped),
+            });
 
         for (var i = 0; i < 1000; i++) await Topic(node, "prices.eur").AppendAsync($"p{i}");
         gate.SetResult();

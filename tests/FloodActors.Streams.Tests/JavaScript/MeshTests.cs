@@ -60,7 +60,7 @@ public sealed class MeshTests
             }
             for (var i = 0; i < 3; i++)
             {
-                await nodes[i].Flood.WhenConnected(links[2 * i]).WaitAsync(Eventually.DefaultTimeout);
+                await nodes[i].Flood.WhenConnectedAsync(links[2 * i]).WaitAsync(Eventually.DefaultTimeout);
                 await Eventually.Holds(
                     () => peers[i].Connected == links[(2 * i) + 1],
                     $"JavaScript peer {i} has {links[(2 * i) + 1]} connections {peers[i].Errors}");

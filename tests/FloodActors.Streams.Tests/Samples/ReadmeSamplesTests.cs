@@ -26,7 +26,7 @@ public sealed class ReadmeSamplesTests
         // "plain" makes the JavaScript peer use the pull-stream pipeline of the project's original README, unchanged.
         await using var js = await JsPeerProcess.StartAsync("net", "plain");
         js.Connect(port);
-        await server.WhenConnected(2).WaitAsync(Eventually.DefaultTimeout);
+        await server.WhenConnectedAsync(2).WaitAsync(Eventually.DefaultTimeout);
 
         js.Append("{\"from\":\"JavaScript\"}");
         await client.AppendAsync("from the client \u00e9 \U0001F600");

@@ -156,7 +156,7 @@ public sealed class HostilePeerTests
             if (!good) return new JsonListenerFixture(node, listener, null);
             var peer = await JsPeerProcess.StartAsync("net");
             peer.Connect(listener.LocalEndPoint.Port);
-            await node.Flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
+            await node.Flood.WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
             return new JsonListenerFixture(node, listener, peer);
         }
 

@@ -19,9 +19,9 @@ public sealed class JsonPeersTests
         await using var listener = await node.Flood.ListenJsonAsync("127.0.0.1:0");
         await using var js = await JsPeerProcess.StartAsync("net");
         js.Connect(listener.LocalEndPoint.Port);
-        await node.Flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
+        await node.Flood.WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
         js.Append(Many, "js");
-        for (var i = 0; i < Many; i++) Assert.Null(node.Flood.Append($"c {i}"));
+        for (var i = 0; i < Many; i++) _ = node.Flood.AppendAsync($"c {i}");
         await Eventually.Holds(
             () => js.ReceivedCount >= Many && node.Events.Count >= 2 * Many, "both sides have all messages");
         Assert.Equal(Enumerable.Range(0, Many).Select(i => $"\"c {i}\""), js.Received);

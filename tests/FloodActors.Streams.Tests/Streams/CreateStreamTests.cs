@@ -94,7 +94,7 @@ public sealed class CreateStreamTests
         await using var node = RecordingNode.Start();
         var (_, stream, output) = OpenAll(node, "x");
         await stream.Connected;
-        for (var i = 0; i < 1000; i++) node.Flood.Append($"m{i}");
+        for (var i = 0; i < 1000; i++) _ = node.Flood.AppendAsync($"m{i}");
         await node.Flood.LeaveAsync();
         Assert.Equal(LinkEnd.Leaving, (await stream.Ended).Cause);
         Assert.Equal(1000, (await output).Count);

@@ -24,6 +24,8 @@ public sealed class RestartableNode(string name, string folder, Func<FloodSettin
 
     public string Address => System.OwnAddress().ToString();
 
+    public FloodTopic<string> Orders => Flood.Topic<string>("orders");
+
     public void Start()
     {
         System = ActorSystem.Create("store", ConfigurationFactory.ParseString(
@@ -66,6 +68,9 @@ public sealed class RestartableNode(string name, string folder, Func<FloodSettin
     public IActorRef Create(Props props) => System.ActorOf(props);
 
     public async Task Append(string text) => Assert.IsType<Appended>(await Flood.AppendAsync(text));
+
+    /// <summary>Publishes a text to <see cref="Orders"/>.</summary>
+    public Task Publish(string text) => Orders.PublishAsync(text);
 
     /// <summary>The texts of the messages in the node's in-memory log.</summary>
     public async Task<IEnumerable<string>> Data() =>

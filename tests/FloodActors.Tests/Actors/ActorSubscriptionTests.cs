@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Actor.Dsl;
 
 namespace FloodActors.Tests.Actors;
 
@@ -15,7 +16,7 @@ public sealed class ActorSubscriptionTests
         var topic = flood.Topic("words", FloodCodec.Text);
         var (texts, subscribed) = (new ConcurrentQueue<string>(), new ConcurrentQueue<IAsyncDisposable>());
         Func<IActorRef, Task> subscribe = async self =>
-            subscribed.Enqueue(ofTopic ? await topic.Subscribe(self) : await flood.Subscribe(self));
+            subscribed.Enqueue(ofTopic ? await topic.SubscribeAsync(self) : await flood.SubscribeAsync(self));
         local.System.ActorOf(Props.Create(() => new CrashingSubscriberActor(subscribe, texts)));
         for (var round = 1; round <= 5; round++)
         {
@@ -48,7 +49,7 @@ public sealed class ActorSubscriptionTests
         await flood.AppendAsync("before");
         var (texts, subscribed) = (new ConcurrentQueue<string>(), new ConcurrentQueue<IAsyncDisposable>());
         Func<IActorRef, Task> subscribe = async self =>
-            subscribed.Enqueue(await flood.Subscribe(self, replay: true));
+            subscribed.Enqueue(await flood.SubscribeAsync(self, replay: true));
         var actor = local.System.ActorOf(Props.Create(() => new CrashingSubscriberActor(subscribe, texts)));
         await Eventually.Holds(() => texts.Count == 1, "the actor has received the first message");
         actor.Tell("fail");
@@ -73,21 +74,17 @@ public sealed class ActorSubscriptionTests
     }
 
     [Fact]
-    public async Task ListenAsync_with_replay_completes_when_the_node_stops_during_the_replay()
+    public async Task SubscribeAsync_with_replay_completes_when_the_node_stops_during_the_replay()
     {
         await using var local = new LocalOnlyActorSystem("akka.loglevel = OFF");
         var flood = await StartWith(600, local);
         var (isCalled, mayGo) = (new TaskCompletionSource(), new TaskCompletionSource());
-        var listening = flood.ListenAsync(
-            new FloodCallbacks
-            {
-                OnEventAsync = _ =>
-                {
-                    isCalled.TrySetResult();
-                    return mayGo.Task;
-                },
-            },
-            replay: true);
+        var actor = local.System.ActorOf(dsl => dsl.ReceiveAnyAsync((_, _) =>
+        {
+            isCalled.TrySetResult();
+            return mayGo.Task;
+        }));
+        var listening = flood.SubscribeAsync(actor, replay: true);
         await isCalled.Task.WaitAsync(Eventually.DefaultTimeout);
         await flood.LeaveAsync();
         mayGo.SetResult();

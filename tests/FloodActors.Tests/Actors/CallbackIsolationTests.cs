@@ -20,7 +20,7 @@ public sealed class CallbackIsolationTests : IAsyncLifetime
         var (secondRuns, secondMayEnd) = (NewSignal(), NewSignal());
         var disposal = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
         IAsyncDisposable subscription = null!;
-        subscription = await topic.ListenAsync(message =>
+        subscription = await topic.SubscribeAsync(message =>
         {
             if (message.Value == "first")
             {
@@ -54,7 +54,7 @@ public sealed class CallbackIsolationTests : IAsyncLifetime
         var topic = Flood.Start(local.System, configure: s => s with { ListenerDispatcher = dispatcher })
             .Topic<string>("jobs");
         var seen = new TaskCompletionSource<(string?, Activity?)>(TaskCreationOptions.RunContinuationsAsynchronously);
-        await topic.ListenAsync(_ => { seen.SetResult((Tenant.Value, Activity.Current)); });
+        await topic.OnEachAsync(_ => seen.SetResult((Tenant.Value, Activity.Current)));
         await topic.AppendAsync("job");
         Assert.Equal((null, null), await seen.Task.Soon());
     }

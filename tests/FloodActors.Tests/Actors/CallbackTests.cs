@@ -104,8 +104,7 @@ public sealed class CallbackTests
     {
         await using var local = new LocalOnlyActorSystem();
         var (steps, gates) = (new ConcurrentQueue<string>(), new ConcurrentDictionary<string, TaskCompletionSource>());
-        var flood = Flood.Start(local.System);
-        await using var listening = await flood.Listen(new FloodCallbacks
+        var flood = Flood.Start(local.System, new FloodCallbacks
         {
             OnEventAsync = async floodEvent =>
             {
@@ -136,7 +135,7 @@ public sealed class CallbackTests
         var flood = Flood.Start(local.System);
         var prices = flood.Topic("prices", FloodCodec.Text);
         var (steps, gate) = (new ConcurrentQueue<string>(), new TaskCompletionSource());
-        await using var listening = await prices.Listen(async message =>
+        await using var listening = await prices.SubscribeAsync(async message =>
         {
             steps.Enqueue($"{message.Value} begins");
             await gate.Task;
@@ -197,34 +196,28 @@ public sealed class CallbackTests
     public async Task DisposeAsync_waits_for_a_running_async_callback_unless_called_from_it()
     {
         await using var local = new LocalOnlyActorSystem();
-        var flood = Flood.Get(local.System);
+        var topic = Flood.Get(local.System).Topic<string>("jobs");
         var subscribed = new TaskCompletionSource<IAsyncDisposable>();
         var within = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        subscribed.SetResult(await flood.Listen(new FloodCallbacks
+        subscribed.SetResult(await topic.SubscribeAsync(async _ =>
         {
-            OnEventAsync = async _ =>
-            {
-                await Task.Yield();
-                await (await subscribed.Task).DisposeAsync();
-                within.TrySetResult();
-            },
+            await Task.Yield();
+            await (await subscribed.Task).DisposeAsync();
+            within.TrySetResult();
         }));
-        await flood.AppendAsync("dispose");
+        await topic.AppendAsync("dispose");
         await within.Task.Soon();
 
         var (begun, release) = (new TaskCompletionSource(), new TaskCompletionSource());
-        var listening = await flood.Listen(new FloodCallbacks
+        var listening = await topic.SubscribeAsync(async _ =>
         {
-            OnEventAsync = async _ =>
-            {
-                begun.TrySetResult();
-                await release.Task;
-            },
+            begun.TrySetResult();
+            await release.Task;
         });
-        await flood.AppendAsync("wait");
+        await topic.AppendAsync("wait");
         await begun.Task.Soon();
         var disposing = listening.DisposeAsync().AsTask();
-        await flood.StatsAsync();
+        await topic.Flood.StatsAsync();
         Assert.False(disposing.IsCompleted);
         release.SetResult();
         await disposing.Soon();
@@ -242,25 +235,26 @@ public sealed class CallbackTests
         int Count(string text) => warnings.Count(line => line.Contains(text, StringComparison.Ordinal));
 
         // The caller ignores these rejected appends, so the log warning is the only sign of them.
-        for (var i = 0; i < 5; i++) node.Flood.Append(new string('x', 5000));
+        for (var i = 0; i < 5; i++) _ = node.Flood.AppendAsync(new string('x', 5000));
         for (var i = 0; i < 5; i++) _ = node.Flood.AppendAsync(FloodPayload.Json("{"));
         await Eventually.Holds(() => Count("An append was rejected") == 2, "each rejection reason is logged");
 
         using var release = new ManualResetEventSlim();
-        await node.Flood.Listen(new FloodCallbacks { OnChange = _ => release.Wait() });
-        for (var i = 0; i < 200; i++) await node.Flood.AppendAsync(NodeTestHelpers.Numbered(900, i));
+        var slow = node.Flood.Topic<string>("slow");
+        await slow.OnEachAsync(_ => release.Wait(), new() { OnMessagesLost = _ => { } });
+        for (var i = 0; i < 200; i++) await slow.AppendAsync($"{i,900}");
         await Eventually.Holds(() => Count("is too slow") == 1, "the slow callback is logged");
         release.Set();
 
         var numbers = node.Flood.Topic("numbers", FloodCodec.Bytes);
-        await node.Flood.Topic("numbers", FloodCodec.Text).Listen(_ => { });
+        await node.Flood.Topic("numbers", FloodCodec.Text).OnEachAsync(_ => { });
         for (var i = 0; i < 5; i++) await numbers.AppendAsync([(byte)i]);
         await Eventually.HoldsAsync(
             async () => (await node.Flood.StatsAsync()).Undecodable == 5, "all failures are counted");
         await Eventually.Holds(() => Count("cannot decode") == 1, "the first decoding failure is logged");
 
         await node.Flood.LeaveAsync().Soon();
-        for (var i = 0; i < 5; i++) node.Flood.Append("too late");
+        for (var i = 0; i < 5; i++) _ = node.Flood.AppendAsync("too late");
         // Appends during shutdown are normal, so they are logged at Info level.
         await Eventually.Holds(
             () => notes.Count(line => line.Contains("An append was rejected", StringComparison.Ordinal)) == 1,
@@ -276,7 +270,7 @@ public sealed class CallbackTests
         await node.Flood.LeaveAsync().Soon();
         await node.Flood.Completion.Soon();
 
-        var result = await node.Flood.Topic<string>("$flood.shared").AppendAsync("a", new AppendOptions { Key = key });
+        var result = await node.Flood.Topic<string>("$flood.shared").AppendAsync("a", key);
         node.System.Log.Info("last entry");
         await Eventually.Holds(
             () => notes.Any(line => line.Contains("last entry", StringComparison.Ordinal)), "the log is complete");

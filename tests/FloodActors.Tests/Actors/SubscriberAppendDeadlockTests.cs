@@ -13,6 +13,11 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
     private Flood _flood = null!;
     private long _skipped;
 
+    private FloodTopic<string> Texts => _flood.Topic<string>("texts");
+
+    private SubscriptionOptions CountingLosses =>
+        new() { OnMessagesLost = loss => OnLag(null, ((SubscriberLagged)loss).Skipped) };
+
     public Task InitializeAsync()
     {
         _flood = Flood.Start(_local.System, configure: s => s with
@@ -29,7 +34,7 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
     public async Task Two_callbacks_that_await_their_own_appends_do_not_deadlock()
     {
         var answers = new SuccessfulAppendCountdown(2 * Questions);
-        for (var i = 0; i < 2; i++) await Listen(async () => answers.Add(await _flood.AppendAsync("answer")));
+        for (var i = 0; i < 2; i++) await Subscribe(async () => answers.Add(await Texts.AppendAsync("answer")));
         await AskAll();
         await answers.All.Soon();
         Assert.Equal(0, _skipped);
@@ -39,14 +44,12 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
     public async Task Callback_that_blocks_on_its_own_append_does_not_deadlock()
     {
         var answers = new SuccessfulAppendCountdown(Questions);
-        await _flood.Listen(new FloodCallbacks
-        {
-            OnChange = message =>
+        await Texts.OnEachAsync(
+            text =>
             {
-                if (IsQuestion(message)) answers.Add(_flood.AppendAsync("answer").GetAwaiter().GetResult());
+                if (IsQuestion(text.Message)) answers.Add(Texts.AppendAsync("answer").GetAwaiter().GetResult());
             },
-            OnLag = OnLag,
-        });
+            CountingLosses);
         await AskAll();
         await answers.All.Soon();
         Assert.Equal(0, _skipped);
@@ -57,10 +60,10 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
     {
         var answers = new SuccessfulAppendCountdown(Questions);
         var turn = new SemaphoreSlim(0);
-        await Listen(() => turn.WaitAsync());
-        await Listen(async () =>
+        await Subscribe(() => turn.WaitAsync());
+        await Subscribe(async () =>
         {
-            answers.Add(await _flood.AppendAsync("answer"));
+            answers.Add(await Texts.AppendAsync("answer"));
             turn.Release();
         });
         await AskAll();
@@ -73,7 +76,7 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
     {
         var answers = new SuccessfulAppendCountdown(Questions);
         var appender = _local.System.ActorOf(Props.Create(() => new AppendOnRequestActor(_flood)));
-        await _flood.Subscribe(_local.System.ActorOf(Props.Create(() =>
+        await _flood.SubscribeAsync(_local.System.ActorOf(Props.Create(() =>
             new ReplyAppendingSubscriberActor(_flood, asks ? appender : null, answers, OnLag))));
         await AskAll();
         await answers.All.Soon();
@@ -148,16 +151,11 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
     private async Task AskAll()
     {
         for (var i = 0; i < Questions; i++)
-            Assert.IsType<Appended>(await _flood.AppendAsync("question " + new string('.', 100)).Soon());
+            Assert.IsType<Appended>(await Texts.AppendAsync("question " + new string('.', 100)).Soon());
     }
 
-    private Task Listen(Func<Task> answer) => _flood.Listen(new FloodCallbacks
-    {
-        OnEventAsync = floodEvent =>
-            floodEvent is MessageAppended { Message: var message } && IsQuestion(message)
-                ? answer() : Task.CompletedTask,
-        OnLag = OnLag,
-    });
+    private Task Subscribe(Func<Task> answer) =>
+        Texts.SubscribeAsync(text => IsQuestion(text.Message) ? answer() : Task.CompletedTask, CountingLosses);
 
     private void OnLag(string? peer, long skipped) => Interlocked.Add(ref _skipped, skipped);
 

@@ -26,7 +26,7 @@ public sealed class UserExceptionAndNodeFailureTests
             for (var i = 0; i < 20; i++)
             {
                 Assert.IsType<Appended>(await a.Flood.AppendAsync($"awaited {i}"));
-                Assert.Null(a.Flood.Append($"not awaited {i}"));
+                _ = a.Flood.AppendAsync($"not awaited {i}");
             }
             await Eventually.Holds(() => b.Received.Count == 40, "all messages are delivered");
         }
@@ -47,7 +47,7 @@ public sealed class UserExceptionAndNodeFailureTests
     {
         await using var local = new LocalOnlyActorSystem("akka.loglevel = OFF");
         var flood = Flood.Get(local.System);
-        var waiter = flood.WhenConnected(2);
+        var waiter = flood.WhenConnectedAsync(2);
         var connecting = flood.ConnectAsync("/system/nobody");
         var events = flood.EventsAsync().GetAsyncEnumerator();
         var next = events.MoveNextAsync().AsTask();
@@ -63,7 +63,6 @@ public sealed class UserExceptionAndNodeFailureTests
             Assert.Contains(
                 "as the test wants it", (await Assert.ThrowsAsync<ObjectDisposedException>(() => wait.Soon())).Message,
                 StringComparison.Ordinal);
-        Assert.Equal(RejectReason.Failed, flood.Append("late")?.Reason);
         Assert.Equal(
             RejectReason.Failed, Assert.IsType<Rejected>(await flood.AppendAsync("late").Soon()).Rejection.Reason);
         Assert.Empty((await flood.LeaveAsync().Soon()).Peers);
@@ -71,7 +70,7 @@ public sealed class UserExceptionAndNodeFailureTests
         // A new node can be started in the same actor system, and the old Flood object still rejects appends.
         var again = Flood.Start(local.System);
         Assert.IsType<Appended>(await again.AppendAsync("new").Soon());
-        Assert.Equal(RejectReason.Failed, flood.Append("late")?.Reason);
+        Assert.Equal(RejectReason.Failed, Assert.IsType<Rejected>(await flood.AppendAsync("late")).Rejection.Reason);
     }
 
     [Fact]
@@ -90,7 +89,7 @@ public sealed class UserExceptionAndNodeFailureTests
         await using var local = new LocalOnlyActorSystem("akka.loglevel = OFF");
         var actor = local.System.ActorOf(FloodActor.Props(new FloodSettings()), "placed");
         var flood = await Flood.OfAsync(actor);
-        var waiter = flood.WhenConnected();
+        var waiter = flood.WhenConnectedAsync();
         await flood.StatsAsync();
         ((IInternalActorRef)actor).SendSystemMessage(new Suspend());
         ((IInternalActorRef)actor).SendSystemMessage(
@@ -100,7 +99,7 @@ public sealed class UserExceptionAndNodeFailureTests
         Assert.Contains("somebody's supervisor", end.Reason, StringComparison.Ordinal);
         await Assert.ThrowsAsync<ObjectDisposedException>(() => waiter.Soon());
         await actor.WatchAsync().Soon();
-        Assert.Equal(RejectReason.Failed, flood.Append("late")?.Reason);
+        Assert.Equal(RejectReason.Failed, Assert.IsType<Rejected>(await flood.AppendAsync("late")).Rejection.Reason);
     }
 
     [Fact]

@@ -16,7 +16,7 @@ public sealed class ValidatorTests
         await using var peer = TestNode.Start("peer");
         Assert.IsType<Connected>(await peer.Flood.ConnectAsync(strict.Address));
         // Wait for the link first: invalid messages that predate the link do not count towards max-rejected.
-        await strict.Flood.WhenConnected();
+        await strict.Flood.WhenConnectedAsync();
         for (var i = 0; i < 4; i++) await peer.Flood.Topic<string>("config").AppendAsync($"mine {i}");
         foreach (var node in (TestNode[])[strict, peer])
         {
@@ -29,7 +29,7 @@ public sealed class ValidatorTests
         Assert.Equal(4, (await strict.Flood.StatsAsync()).RejectedFromPeer);
         Assert.Empty((await strict.Flood.DataAsync()).Messages);
         // The peer reconnects, and valid messages are delivered.
-        await peer.Flood.WhenConnected();
+        await peer.Flood.WhenConnectedAsync();
         await peer.Flood.AppendAsync("hello");
         await Eventually.Holds(() => strict.Received.Contains("hello"), "the valid message arrives");
         var info = Assert.Single(await strict.Flood.PeersAsync());

@@ -18,7 +18,7 @@ public sealed class FlushTests
         await using var b = TestNode.Start("b");
         await a.Flood.ConnectAsync(b.Address);
         var texts = Enumerable.Range(0, 3000).Select(i => $"m{i}").ToList();
-        foreach (var text in texts) Assert.Null(a.Flood.Append(text));
+        foreach (var text in texts) _ = a.Flood.AppendAsync(text);
         var flushed = await a.Flood.FlushAsync().Soon();
         Assert.Equal([new PeerFlush("b", FlushOutcome.Taken, 0)], flushed.Peers);
         Assert.True(flushed.IsComplete);
@@ -123,7 +123,7 @@ public sealed class FlushTests
         await using var first = TestNode.Start("first");
         await using var last = TestNode.Start("last");
         await first.Flood.ConnectAsync(last.Address);
-        await last.Flood.WhenConnected().Soon();
+        await last.Flood.WhenConnectedAsync().Soon();
         await first.Flood.LeaveAsync().Soon();
         await Eventually.Holds(() => last.Events.OfType<PeerDisconnected>().Any(), "the only peer has left");
         await last.Flood.AppendAsync("too late");
@@ -153,7 +153,7 @@ public sealed class FlushTests
         var link = hostile.Open(node, name);
         await link.WaitForWelcome();
         link.Send(new Ping(link.Session, default));
-        await node.Flood.WhenConnected().Soon();
+        await node.Flood.WhenConnectedAsync().Soon();
         return link;
     }
 

@@ -29,14 +29,15 @@ public sealed class GracefulLeaveTests
     {
         await using var local = new LocalOnlyActorSystem();
         var flood = Flood.Get(local.System);
+        var topic = flood.Topic<string>("texts");
         using var stop = new CancellationTokenSource();
         var load = Task.Run(async () =>
         {
             // Awaiting every thousandth append keeps callbacks flowing without a backlog that delays each subscription.
             for (var i = 1; !stop.IsCancellationRequested; i++)
             {
-                if (i % 1000 == 0) await flood.AppendAsync($"m{i}");
-                else flood.Append($"m{i}");
+                if (i % 1000 == 0) await topic.AppendAsync($"m{i}");
+                else _ = topic.AppendAsync($"m{i}");
             }
         });
         var late = 0;
@@ -44,13 +45,10 @@ public sealed class GracefulLeaveTests
         {
             var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             var disposed = false;
-            var subscription = await flood.Listen(new FloodCallbacks
+            var subscription = await topic.OnEachAsync(_ =>
             {
-                OnEvent = _ =>
-                {
-                    called.TrySetResult();
-                    if (Volatile.Read(ref disposed)) Interlocked.Increment(ref late);
-                },
+                called.TrySetResult();
+                if (Volatile.Read(ref disposed)) Interlocked.Increment(ref late);
             });
             await called.Task.Soon();
             await subscription.DisposeAsync();
@@ -69,30 +67,25 @@ public sealed class GracefulLeaveTests
     {
         await using var local = new LocalOnlyActorSystem();
         var flood = Flood.Get(local.System);
+        var topic = flood.Topic<string>("texts");
         var subscribed = new TaskCompletionSource<IAsyncDisposable>();
         var within = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        subscribed.SetResult(await flood.Listen(new FloodCallbacks
+        subscribed.SetResult(await topic.OnEachAsync(_ =>
         {
-            OnChange = _ =>
-            {
-                subscribed.Task.Result.DisposeAsync().AsTask().Wait();
-                within.SetResult();
-            },
+            subscribed.Task.Result.DisposeAsync().AsTask().Wait();
+            within.SetResult();
         }));
-        await flood.AppendAsync("dispose");
+        await topic.AppendAsync("dispose");
         await within.Task.Soon();
 
         using var begun = new ManualResetEventSlim();
         using var release = new ManualResetEventSlim();
-        var blocked = await flood.Listen(new FloodCallbacks
+        var blocked = await topic.OnEachAsync(_ =>
         {
-            OnChange = _ =>
-            {
-                begun.Set();
-                release.Wait();
-            },
+            begun.Set();
+            release.Wait();
         });
-        await flood.AppendAsync("block");
+        await topic.AppendAsync("block");
         Assert.True(begun.Wait(Eventually.DefaultTimeout));
         var disposing = blocked.DisposeAsync().AsTask();
         await flood.StatsAsync();
@@ -180,10 +173,11 @@ public sealed class GracefulLeaveTests
                 blocked._release.Wait();
             }
 
-            await node.Flood.Listen(new FloodCallbacks { OnChange = _ => Block() });
-            if (withActor) await node.Flood.Subscribe(
+            var topic = node.Flood.Topic<string>("texts");
+            await topic.OnEachAsync(_ => Block());
+            if (withActor) await node.Flood.SubscribeAsync(
                 node.System.ActorOf(Props.Create(() => new BlockingActor(blocked._release))));
-            await node.Flood.AppendAsync("blocks");
+            await topic.AppendAsync("blocks");
             await begun.Task.Soon();
             return blocked;
         }

@@ -17,8 +17,7 @@ public sealed class OverloadedOrStoppedNodeTests
             () =>
             {
                 while (!stop.IsCancellationRequested)
-                    if (stuck.Flood.Append(FloodPayload.Bytes(Body)) is { Reason: RejectReason.Busy })
-                        Interlocked.Increment(ref refused);
+                    if (IsBusy(stuck.Flood.AppendAsync(FloodPayload.Bytes(Body)))) Interlocked.Increment(ref refused);
             },
             TaskCreationOptions.LongRunning)).ToList();
 
@@ -43,17 +42,12 @@ public sealed class OverloadedOrStoppedNodeTests
     public async Task Appends_beyond_the_queue_limit_are_rejected_as_busy()
     {
         await using var stuck = await NodeWithBlockedAppends.Start(queue: 100);
-        var results = Enumerable.Range(0, 20_000).Select(i => stuck.Flood.Append($"append {i}")).ToList();
-        Assert.Equal(100, (await stuck.Flood.StatsAsync()).AppendsWaiting);
-        // The setup already queued one append, so only 99 of these fit in the queue.
-        Assert.Equal(20_000 - 99, results.Count(result => result is { Reason: RejectReason.Busy }));
-
-        // AppendAsync may queue up to twice the limit.
-        var awaited = Enumerable.Range(0, 150).Select(i => stuck.Flood.AppendAsync($"awaited {i}")).ToList();
-        Assert.Equal(50, awaited.Count(task => task.IsCompleted));
+        var appends = Enumerable.Range(0, 20_000).Select(i => stuck.Flood.AppendAsync($"append {i}")).ToList();
+        // The queue holds twice the setting, and the setup has already queued one append.
         Assert.Equal(200, (await stuck.Flood.StatsAsync()).AppendsWaiting);
+        Assert.Equal(20_000 - 199, appends.Count(IsBusy));
         stuck.Release();
-        Assert.Equal(100, (await Task.WhenAll(awaited).Soon()).OfType<Appended>().Count());
+        Assert.Equal(199, (await Task.WhenAll(appends).Soon()).OfType<Appended>().Count());
     }
 
     [Fact]
@@ -72,7 +66,7 @@ public sealed class OverloadedOrStoppedNodeTests
         // If delivery waited for the node's periodic timer tick, each iteration would take 250 ms.
         for (var i = 0; i < 5000; i++)
         {
-            Assert.Null(flood.Append($"{i}"));
+            _ = flood.AppendAsync($"{i}");
             await called.WaitAsync(timeout.Token); // the message
             await called.WaitAsync(timeout.Token); // the message that it evicts
         }
@@ -84,10 +78,11 @@ public sealed class OverloadedOrStoppedNodeTests
         // The test scheduler is never advanced, so the node's periodic timer never fires.
         await using var local = new LocalOnlyActorSystem(
             "akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"");
-        var flood = Flood.Start(local.System, configure: NodeWithBlockedAppends.Small);
         var delivered = 0;
-        await flood.Listen(
-            new FloodCallbacks { OnChange = _ => Interlocked.Increment(ref delivered), OnDrop = _ => { } });
+        var flood = Flood.Start(
+            local.System,
+            new FloodCallbacks { OnChange = _ => Interlocked.Increment(ref delivered), OnDrop = _ => { } },
+            NodeWithBlockedAppends.Small);
         var appends = Enumerable.Range(0, 40).Select(i => flood.AppendAsync(NodeTestHelpers.Numbered(900, i))).ToList();
         Assert.All(await Task.WhenAll(appends).Soon(), result => Assert.IsType<Appended>(result));
         await Eventually.Holds(() => delivered == 40, "all messages are delivered");
@@ -95,7 +90,7 @@ public sealed class OverloadedOrStoppedNodeTests
     }
 
     [Fact]
-    public async Task Cancelled_WhenConnected_and_ConnectAsync_calls_are_removed_from_the_pending_calls()
+    public async Task Cancelled_WhenConnectedAsync_and_ConnectAsync_calls_are_removed_from_the_pending_calls()
     {
         await using var node = TestNode.Start("node");
         var nowhere = $"127.0.0.1:{FreePort.Next()}";
@@ -104,7 +99,7 @@ public sealed class OverloadedOrStoppedNodeTests
             List<Task> waits = [];
             for (var i = 0; i < 200; i++)
             {
-                waits.Add(node.Flood.WhenConnected(9, stop.Token));
+                waits.Add(node.Flood.WhenConnectedAsync(9, stop.Token));
                 waits.Add(node.Flood.ConnectAsync(nowhere, cancellation: stop.Token));
             }
             Assert.Equal(400, await node.Flood.Inspect(n => n.PendingCallCount));
@@ -120,8 +115,8 @@ public sealed class OverloadedOrStoppedNodeTests
     {
         await using var local = new LocalOnlyActorSystem();
         var flood = Flood.Get(local.System);
-        List<Task> early = [flood.WhenConnected(2), flood.ConnectAsync("/system/nobody")];
-        var subscription = await flood.Listen(new FloodCallbacks());
+        List<Task> early = [flood.WhenConnectedAsync(2), flood.ConnectAsync("/system/nobody")];
+        var subscription = await flood.Topic<int>("t").OnEachAsync(_ => { });
         Assert.Empty((await flood.LeaveAsync().Soon()).Peers);
 
         Assert.Equal(FloodEndCause.Left, (await flood.Completion.Soon()).Cause);
@@ -131,15 +126,15 @@ public sealed class OverloadedOrStoppedNodeTests
         [
             () => flood.ConnectAsync("127.0.0.1:1"), () => flood.DisconnectAsync("x"), () => flood.DataAsync(),
             () => flood.PeersAsync(),
-            () => flood.StatsAsync(), () => flood.WhenConnected(), () => flood.Listen(new FloodCallbacks()),
-            () => flood.Subscribe(local.System.ActorOf(Akka.TestKit.TestActors.BlackHoleActor.Props)),
+            () => flood.StatsAsync(), () => flood.WhenConnectedAsync(),
+            () => flood.Topic<int>("t").OnEachAsync(_ => { }),
+            () => flood.SubscribeAsync(local.System.ActorOf(Akka.TestKit.TestActors.BlackHoleActor.Props)),
             async () => await flood.EventsAsync().GetAsyncEnumerator().MoveNextAsync(),
         ];
         foreach (var question in questions) await Assert.ThrowsAsync<ObjectDisposedException>(() => question().Soon());
         Assert.Empty((await flood.FlushAsync().Soon()).Peers);
         Assert.Equal(
             RejectReason.Leaving, Assert.IsType<Rejected>(await flood.AppendAsync("late").Soon()).Rejection.Reason);
-        Assert.Equal(RejectReason.Leaving, flood.Append("late")?.Reason);
         await subscription.DisposeAsync().AsTask().Soon();
         Assert.Empty((await flood.LeaveAsync().Soon()).Peers);
     }
@@ -163,7 +158,7 @@ public sealed class OverloadedOrStoppedNodeTests
         Assert.Equal(new Connected("hub"), await first.Flood.ConnectAsync(hub.Address).Soon());
         Assert.Equal(new Connected("hub"), await second.Flood.ConnectAsync(hub.Address).Soon());
         // The dialling end completes its handshake first, so the hub may not count both links yet.
-        await hub.Flood.WhenConnected(2).Soon();
+        await hub.Flood.WhenConnectedAsync(2).Soon();
         Assert.Equal(
             LinkEnd.TooManyPeers,
             Assert.IsType<ConnectRefused>(await third.Flood.ConnectAsync(hub.Address).Soon()).Cause);
@@ -173,6 +168,9 @@ public sealed class OverloadedOrStoppedNodeTests
         Assert.Equal(LinkEnd.TooManyPeers, Assert.IsType<ConnectRefused>(await toLate.Soon()).Cause);
         Assert.Equal(2, (await hub.Flood.StatsAsync()).Peers);
     }
+
+    private static bool IsBusy(Task<AppendResult> append) =>
+        append is { IsCompleted: true, Result: Rejected { Rejection.Reason: RejectReason.Busy } };
 }
 
 /// <summary>A node with <c>on-lag = wait</c> whose appends are blocked by a callback that has not returned.</summary>
@@ -195,14 +193,15 @@ internal sealed class NodeWithBlockedAppends : IAsyncDisposable
     public static async Task<NodeWithBlockedAppends> Start(int queue)
     {
         var node = new NodeWithBlockedAppends();
-        node.Flood = Flood.Start(node._local.System, configure: s => Small(s) with { AppendQueue = queue });
-        await node.Flood.Listen(new FloodCallbacks { OnChange = _ => node._release.Wait() });
-        await node.Flood.Subscribe(
+        node.Flood = Flood.Start(
+            node._local.System, new FloodCallbacks { OnChange = _ => node._release.Wait() },
+            s => Small(s) with { AppendQueue = queue });
+        await node.Flood.SubscribeAsync(
             node._local.System.ActorOf(Akka.Actor.Props.Create(() => new EventCollector(node._events))), drops: false);
         // Append until an append stays queued even though the actor subscriber has received every message.
         for (var i = 0; await node.Flood.Inspect(n => n.AppendProcessor.Count) == 0; i++)
         {
-            node.Flood.Append(NodeTestHelpers.Numbered(900, i));
+            _ = node.Flood.AppendAsync(NodeTestHelpers.Numbered(900, i));
             var taken = await node.Flood.Inspect(n => n.State.Log.Next);
             await Eventually.Holds(
                 () => node.Events.OfType<MessageAppended>().Count() >= taken, "the actor has caught up");

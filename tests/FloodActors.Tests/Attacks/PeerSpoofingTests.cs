@@ -80,7 +80,7 @@ public sealed class PeerSpoofingTests
         await using var hostile = HostilePeer.Start();
         if (nodeDials) await node.Flood.ConnectAsync(honest.Address);
         else await honest.Flood.ConnectAsync(node.Address);
-        await node.Flood.WhenConnected().Soon();
+        await node.Flood.WhenConnectedAsync().Soon();
         await AssertDeliversBothWays(node, honest);
         var session = await node.Flood.Inspect(n => n.Links.Single().Session);
         var child = ((ActorRefWithCell)node.Flood.Actor).Children.Single().Path.ToStringWithoutAddress();
@@ -215,7 +215,7 @@ public sealed class PeerSpoofingTests
         var link = hostile.Open(node, "peer");
         await link.WaitForWelcome();
         link.Send(new Ping(link.Session, default));
-        await node.Flood.WhenConnected(2).Soon();
+        await node.Flood.WhenConnectedAsync(2).Soon();
         link.Send(new Bye(link.Session, LinkEnd.Disconnected, "not wanted"));
         await Eventually.Holds(
             () => node.Events.OfType<PeerDisconnected>().Any(e => e.Peer == "peer"), "the peer has disconnected");
@@ -233,7 +233,7 @@ public sealed class PeerSpoofingTests
         await using var hostile = HostilePeer.Start();
         if (nodeDials) await node.Flood.ConnectAsync(honest.Address);
         else await honest.Flood.ConnectAsync(node.Address);
-        await node.Flood.WhenConnected().Soon();
+        await node.Flood.WhenConnectedAsync().Soon();
         var incarnation = await node.Flood.Inspect(n => n.Links.Single().Node!.Incarnation);
         var link = hostile.Open(node, "honest");
         link.ToNode(new Hello(
@@ -262,7 +262,7 @@ public sealed class PeerSpoofingTests
         Assert.Equal(new Connected("honest"), await node.Flood.ConnectAsync(honest.Address).Soon());
         // The caller keeps redialling and is admitted when a pending link times out.
         _ = caller.Flood.ConnectAsync(node.Address);
-        await node.Flood.WhenConnected(2).Soon();
+        await node.Flood.WhenConnectedAsync(2).Soon();
         Assert.Equal(["caller", "honest"], (await node.Flood.PeersAsync()).Select(peer => peer.Id).Order());
     }
 

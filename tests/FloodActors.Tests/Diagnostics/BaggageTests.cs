@@ -78,7 +78,7 @@ public sealed class BaggageTests : IDisposable
         await using var node = TestNode.Start("node", hocon, s => trace is { } value ? s with { Trace = value } : s);
         using var request = new Activity("request").AddBaggage("user", "ann").Start();
 
-        Assert.Null(node.Flood.Append("plain"));
+        await node.Flood.AppendAsync("plain").OrThrow();
         await node.Flood.Topic<int>("t").PublishAsync(1);
         await node.Flood.Topic<int>("t").AppendAsync(2);
 

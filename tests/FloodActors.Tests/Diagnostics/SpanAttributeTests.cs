@@ -60,15 +60,14 @@ public sealed class SpanAttributeTests : IDisposable
     }
 
     [Fact]
-    public async Task Rejected_append_has_an_error_type_whether_or_not_the_caller_waits()
+    public async Task Rejected_append_has_an_error_type()
     {
         await using var node = TestNode.Start("spans-c", configure: s => s with { MaxMessageSize = 2048 });
         await node.Flood.StatsAsync(); // The tags of the node exist once its actor has started.
         var tooLarge = FloodPayload.Text(new string('x', 5000));
         Assert.IsType<Rejected>(await node.Flood.AppendAsync(tooLarge));
-        Assert.NotNull(node.Flood.Append(tooLarge));
 
-        Assert.Equal(2, SpansOf("spans-c").Count());
+        Assert.Single(SpansOf("spans-c"));
         Assert.All(SpansOf("spans-c"), span =>
         {
             Assert.Equal((ActivityStatusCode.Error, "TooLarge"), (span.Status, span.GetTagItem("error.type")));

@@ -53,7 +53,7 @@ public sealed class LinkLifecycleTests
         await using var first = TestNode.Start("twin");
         await using var second = TestNode.Start("twin");
         await first.Flood.ConnectAsync(hub.Address);
-        await hub.Flood.WhenConnected(); // the dialler sees the link first
+        await hub.Flood.WhenConnectedAsync(); // the dialler sees the link first
         var refused = Assert.IsType<ConnectRefused>(
             secondDials ? await second.Flood.ConnectAsync(hub.Address) : await hub.Flood.ConnectAsync(second.Address));
         Assert.Equal(LinkEnd.IdTaken, refused.Cause);
@@ -118,7 +118,7 @@ public sealed class LinkLifecycleTests
         await using var first = TestNode.Start("first");
         await using var second = TestNode.Start("second");
         await first.Flood.ConnectAsync(hub.Address);
-        await hub.Flood.WhenConnected().Soon(); // the dialler sees the link first
+        await hub.Flood.WhenConnectedAsync().Soon(); // the dialler sees the link first
         var refused = Assert.IsType<ConnectRefused>(await second.Flood.ConnectAsync(hub.Address));
         Assert.Equal(LinkEnd.TooManyPeers, refused.Cause);
         foreach (var node in new[] { hub, second })
@@ -137,13 +137,14 @@ public sealed class LinkLifecycleTests
         await using var b = TestNode.Start("b");
         await a.Flood.ConnectAsync(b.Address);
         var texts = Enumerable.Range(0, 2000).Select(i => $"last words {i}").ToList();
-        foreach (var text in texts) Assert.Null(a.Flood.Append(text));
+        foreach (var text in texts) _ = a.Flood.AppendAsync(text);
         await a.Flood.LeaveAsync();
         await Eventually.Holds(() => b.Events.OfType<PeerDisconnected>().Any(), "b reports the disconnect");
         Assert.Equal(LinkEnd.Leaving, b.Events.OfType<PeerDisconnected>().Single().Cause);
         Assert.Equal(texts, b.Received);
         Assert.Empty(await b.Flood.PeersAsync());
-        Assert.Equal(RejectReason.Leaving, a.Flood.Append("too late")?.Reason);
+        Assert.Equal(
+            RejectReason.Leaving, Assert.IsType<Rejected>(await a.Flood.AppendAsync("too late")).Rejection.Reason);
     }
 
     [Theory]
@@ -153,7 +154,7 @@ public sealed class LinkLifecycleTests
         await using var a = TestNode.Start("a");
         await using var b = TestNode.Start("b");
         await b.Flood.ConnectAsync(a.Address);
-        await a.Flood.WhenConnected();
+        await a.Flood.WhenConnectedAsync();
         if (dialledByBoth) await a.Flood.ConnectAsync(b.Address);
         Assert.True(await a.Flood.DisconnectAsync("b"));
         foreach (var node in new[] { a, b })

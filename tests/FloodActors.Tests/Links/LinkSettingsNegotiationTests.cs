@@ -76,7 +76,7 @@ public sealed class LinkSettingsNegotiationTests
         var link = hostile.Open(node, "small");
         await link.WaitForWelcome();
         link.Send(new Ping(link.Session, default));
-        await node.Flood.WhenConnected().Soon();
+        await node.Flood.WhenConnectedAsync().Soon();
         await node.Flood.AppendAsync(new byte[50_000]);
         await Eventually.Holds(
             () =>
@@ -101,7 +101,7 @@ public sealed class LinkSettingsNegotiationTests
     {
         Assert.IsType<Connected>(await from.Flood.ConnectAsync(to.Address).Soon());
         // Wait for both sides, so that later messages cannot leave the 100-message log before the link is up.
-        await to.Flood.WhenConnected().Soon();
+        await to.Flood.WhenConnectedAsync().Soon();
     }
 
     private static async Task<(List<string> A, List<string> B)> Exchange(TestNode a, TestNode b, int count, int size)

@@ -29,7 +29,7 @@ public sealed class MessageReassemblyLimitTests
         await using var hostile = HostilePeer.Start();
         using var heartbeat = new BackgroundPingSender();
         await node.Flood.ConnectAsync(honest.Address);
-        await honest.Flood.WhenConnected().Soon();
+        await honest.Flood.WhenConnectedAsync().Soon();
         node.Clock.Pause();
         var before = GC.GetTotalMemory(forceFullCollection: true);
 

@@ -25,7 +25,7 @@ public sealed class ReconnectWhileClosingTests() : TestKit(
         var welcome = (Welcome)(await first.ExpectMsgAsync<LinkLetter>()).Message;
         var oldLink = await first.WatchAsync(first.LastSender);
         oldLink.Tell(new LinkLetter(new Ping(welcome.OwnSession, default)), held);
-        await flood.WhenConnected();
+        await flood.WhenConnectedAsync();
         await flood.DisconnectAsync("peer");
         Assert.True(ending.Wait(Eventually.DefaultTimeout));
 
@@ -34,7 +34,7 @@ public sealed class ReconnectWhileClosingTests() : TestKit(
         flood.Actor.Tell(new LinkLetter(hello), second);
         welcome = (Welcome)(await second.ExpectMsgAsync<LinkLetter>()).Message;
         second.LastSender.Tell(new LinkLetter(new Ping(welcome.OwnSession, default)), second);
-        await flood.WhenConnected();
+        await flood.WhenConnectedAsync();
         ended.Set();
         await first.FishForMessageAsync<Terminated>(gone => gone.ActorRef.Equals(oldLink));
         await AwaitConditionAsync(async () => (await flood.StatsAsync()).Peers == 1);
@@ -59,7 +59,7 @@ public sealed class ReconnectWhileClosingTests() : TestKit(
         var welcome = (Welcome)(await probe.ExpectMsgAsync<LinkLetter>()).Message;
         var oldLink = await probe.WatchAsync(probe.LastSender);
         oldLink.Tell(new LinkLetter(new Ping(welcome.OwnSession, default)), held);
-        await flood.WhenConnected();
+        await flood.WhenConnectedAsync();
 
         await flood.DisconnectAsync("peer");
         Assert.True(ending.Wait(Eventually.DefaultTimeout));

@@ -19,7 +19,7 @@ public sealed class AddressImpersonationTests
         await using var honest = TestNode.Start("honest", hocon);
         var connect = dialled ? node.Flood.ConnectAsync(honest.Address) : honest.Flood.ConnectAsync(node.Address);
         Assert.IsType<Connected>(await connect);
-        await node.Flood.WhenConnected();
+        await node.Flood.WhenConnectedAsync();
 
         // The impostor is rejected and retries while it has a message to send.
         await using (var impostor = Impostor(honest))
@@ -40,7 +40,7 @@ public sealed class AddressImpersonationTests
         await using var node = TestNode.Start("node");
         await using var honest = TestNode.Start("honest");
         Assert.IsType<Connected>(await honest.Flood.ConnectAsync(node.Address));
-        await node.Flood.WhenConnected();
+        await node.Flood.WhenConnectedAsync();
         await using var impostor = Impostor(honest);
         impostor.Tell(node.Address, Flood.DefaultPath, "I am honest");
         await Eventually.Holds(() => node.Events.Any(e => e is PeerDisconnected), "the real peer is disconnected");

@@ -131,7 +131,7 @@ public class PartitionRecoveryTests
         {
             await using var here = TestNode.Start($"here{i}", $"{config}");
             Assert.Equal(new Connected("there"), await here.Flood.ConnectAsync(there.Address).Soon());
-            await there.Flood.WhenConnected();
+            await there.Flood.WhenConnectedAsync();
         }
         warnings.AssertEmpty();
     }

@@ -74,10 +74,10 @@ public sealed class DurableSubscriptionsTests
         var subscriber = Add(node, "billing", null);
         Assert.Equal(4, subscriber.Next);
 
-        Assert.Contains("SetsPlace", named.SetOffset("billing", null, 5));
-        subscriber.ManualOffset = 4;
-        Assert.Null(named.SetOffset("billing", null, 7));
+        Assert.Contains("is active", named.SetOffset("billing", null, 5));
         node.State.Subscribers.Remove(subscriber);
+        Assert.Equal(4, Assert.Single(named.Offsets).Position);
+        Assert.Null(named.SetOffset("billing", null, 7));
         Assert.Equal(7, Assert.Single(named.Offsets).Position);
     }
 

@@ -22,9 +22,8 @@ public sealed class AppendPacingTests
             flood.AppendAsync("plain"), flood.AppendAsync("token", cancellation.Token), topic.AppendAsync(1),
             topic.AppendAsync(2, new AppendOptions { Idempotent = true }),
         ];
-        Assert.Null(topic.Append(3));
         await topic.AppendAsync(4, "key").OrThrow().Soon();
-        await topic.RemoveAsync("key").OrThrow().Soon();
+        await topic.RemoveKeyAsync("key").Soon();
         await flood.Topic<int>("$flood.future").AppendAsync(5).OrThrow().Soon();
         Assert.True(topic.AppendAsync(6, DurabilityLevel.OnDisk).IsCompletedSuccessfully); // there is no store
         Assert.DoesNotContain(paced, append => append.IsCompleted);

@@ -32,7 +32,7 @@ public sealed class HandlerCallTests : IAsyncLifetime
         };
         ActivitySource.AddActivityListener(listener);
         var spans = new ConcurrentQueue<Activity?>();
-        await Orders.ListenAsync(_ => spans.Enqueue(Activity.Current));
+        await Orders.OnEachAsync(_ => spans.Enqueue(Activity.Current));
         await Orders.SubscribeAsync(async _ =>
         {
             await Task.Yield();

@@ -14,6 +14,8 @@ public sealed class IdempotentAppendTests
         Assert.True((await orders.AppendAsync("row 1", once).OrThrow()).IsNew);
         Assert.False((await orders.AppendAsync("row 1", once).OrThrow()).IsNew);
         Assert.True((await orders.AppendAsync("row 1").OrThrow()).IsNew);
-        await Assert.ThrowsAsync<ArgumentException>(() => orders.AppendAsync("row 1", once with { Key = "k" }));
+
+        var sequence = Flood.Start(local.System, null, s => s with { MessageId = MessageIdMode.Sequence }, "sequence");
+        await Assert.ThrowsAsync<ArgumentException>(() => sequence.Topic<string>("orders").AppendAsync("row 1", once));
     }
 }

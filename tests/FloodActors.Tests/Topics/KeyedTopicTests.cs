@@ -18,7 +18,7 @@ public sealed class KeyedTopicTests
         var prices = first.Flood.Topic("prices", PriceJson.Default.Price);
         for (var i = 0; i < 100; i++)
             Assert.IsType<Appended>(await prices.AppendAsync(new Price("x", i), key: $"k{i % 10}"));
-        Assert.IsType<Appended>(await prices.RemoveAsync("k3"));
+        await prices.RemoveKeyAsync("k3");
         Assert.IsType<Appended>(await prices.AppendAsync(new Price("of no key", 1)));
         // An equal keyed value is a new version, because content deduplication does not apply to keys.
         Assert.IsType<Appended>(await prices.AppendAsync(new Price("x", 92), key: "k2"));
@@ -29,20 +29,19 @@ public sealed class KeyedTopicTests
         var late = last.Flood.Topic("prices", PriceJson.Default.Price);
         await Eventually.HoldsAsync(
             async () => (await last.Flood.StatsAsync()).Keys == 10, "all keys are there, the removed one too");
-        var latest = await late.LatestAsync();
-        Assert.Equal(
-            [90, 91, 92, 94, 95, 96, 97, 98, 99], latest.Select(m => (int)m.Value.Rate).Order());
-        Assert.All(latest, m => Assert.Equal("first", m.Origin));
-        Assert.Null(await late.LatestAsync("k3"));
-        Assert.Equal(92, (await late.LatestAsync("k2"))!.Value.Rate);
+        var latest = await late.ReadMapAsync();
+        Assert.Equal([90, 91, 92, 94, 95, 96, 97, 98, 99], latest.Values.Select(price => (int)price.Rate).Order());
+        Assert.All(await late.KeyedMessagesAsync(), m => Assert.Equal("first", m.Origin));
+        Assert.DoesNotContain("k3", latest);
+        Assert.Equal(92, latest["k2"].Rate);
         Assert.Equal(9, (await last.Flood.DataAsync()).Latest.Count);
 
-        var delivered = new ConcurrentQueue<TopicMessage<Price>>();
-        await late.Listen(delivered.Enqueue, replay: true);
+        var delivered = new ConcurrentQueue<FloodMessage>();
+        await late.OnEachAsync(m => delivered.Enqueue(m.Message), new() { Start = StartPosition.Oldest });
         await Eventually.Holds(() => delivered.Count(m => m.Key is not null) == 9, "all keys are replayed");
         Assert.IsType<Appended>(await late.AppendAsync(new Price("x", 1000), key: "k3"));
         await Eventually.HoldsAsync(
-            async () => (await prices.LatestAsync("k3"))?.Value.Rate == 1000,
+            async () => (await prices.ReadMapAsync()).GetValueOrDefault("k3")?.Rate == 1000,
             "the first node has the removed key's new value");
     }
 
@@ -51,19 +50,21 @@ public sealed class KeyedTopicTests
     {
         await using var node = TestNode.Start("node");
         var prices = node.Flood.Topic("prices", PriceJson.Default.Price);
-        using var gate = new ManualResetEventSlim();
-        var (delivered, spared) = (new ConcurrentQueue<TopicMessage<Price>>(), 0L);
-        await prices.Listen(
-            m =>
-            {
-                gate.Wait(Eventually.DefaultTimeout);
-                delivered.Enqueue(m);
-            },
-            e => Interlocked.Add(ref spared, e is ValuesSpared values ? values.Count : 0));
+        var (delivered, spared) = (new List<TopicMessage<Price>>(), 0L);
+        using var timeout = new CancellationTokenSource(Eventually.DefaultTimeout);
+        await using var loop = prices
+            .MessagesAsync(onEvent: e => Interlocked.Add(ref spared, e is ValuesSpared values ? values.Count : 0))
+            .GetAsyncEnumerator(timeout.Token);
+        var next = loop.MoveNextAsync();
+        await Eventually.HoldsAsync(
+            () => node.Flood.Inspect(n => n.State.Subscribers.Count == 2), "the loop has subscribed");
         for (var i = 0; i < 5000; i++) await prices.AppendAsync(new Price("x", i), key: $"k{i % 10}");
-        gate.Set();
-        await Eventually.Holds(
-            () => delivered.Any(m => m.Value.Rate == 4999), "the last value has arrived");
+        for (; await next; next = loop.MoveNextAsync())
+        {
+            delivered.Add(loop.Current);
+            if (loop.Current.Value.Rate == 4999) break;
+        }
+        Assert.InRange(delivered.Count, 10, 4999);
         await Eventually.Holds(
             () => Interlocked.Read(ref spared) + delivered.Count == 5000, "all values are accounted for");
         Assert.Equal(
@@ -83,12 +84,12 @@ public sealed class KeyedTopicTests
         var options = new JsonSerializerOptions { Converters = { new JsonStringEnumConverter<Topics.Side>() } };
         var sides = node.Flood.Topic("sides", FloodCodec.Json<Topics.Side>(options));
 
-        var unreadable = new List<MessageUndecodable>();
-        var latest = await sides.LatestAsync(unreadable.Add);
+        var warnings = AkkaLogCollector.Of(node.System, typeof(Akka.Event.Warning)).Lines;
+        var latest = await sides.ReadMapAsync();
 
-        Assert.Equal([("a", Topics.Side.Buy), ("c", Topics.Side.Sell)], latest.Select(m => (m.Key!, m.Value)));
-        Assert.Equal("b", Assert.Single(unreadable).Message.Key);
-        Assert.Equal(2, (await sides.LatestAsync()).Count);
-        await Assert.ThrowsAsync<UndecodablePayloadException>(() => sides.LatestAsync("b"));
+        Assert.Equal([("a", Topics.Side.Buy), ("c", Topics.Side.Sell)], latest.Select(m => (m.Key, m.Value)).Order());
+        await Eventually.Holds(() => warnings.Any(line => line.Contains("The value of 'b'")), "the value is logged");
+        Assert.Equal(["a", "c"], (await sides.ListLatestAsync()).Select(m => m.Key));
+        await Assert.ThrowsAsync<UndecodablePayloadException>(() => sides.FindLatestAsync("b"));
     }
 }

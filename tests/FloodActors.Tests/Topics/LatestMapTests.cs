@@ -1,6 +1,6 @@
 using System.Collections.Concurrent;
-using System.Text.Json;
-using System.Text.Json.Serialization;
+using Akka.Actor;
+using Akka.Actor.Dsl;
 
 namespace FloodActors.Tests.Topics;
 
@@ -8,15 +8,15 @@ namespace FloodActors.Tests.Topics;
 public sealed class LatestMapTests
 {
     [Fact]
-    public async Task LatestMapAsync_on_a_new_node_returns_only_after_all_existing_keys_have_replicated()
+    public async Task MapAsync_on_a_new_node_returns_only_after_all_existing_keys_have_replicated()
     {
         await using var first = TestNode.Start("first");
         var written = first.Flood.Topic("prices", PriceJson.Default.Price);
-        for (var i = 0; i < 2000; i++) written.Append(new Price("x", i), key: $"k{i}");
-        await written.RemoveAsync("k7");
+        for (var i = 0; i < 2000; i++) await written.AppendAsync(new Price("x", i), key: $"k{i}");
+        await written.RemoveKeyAsync("k7");
 
         await using var late = TestNode.Start("late", configure: s => s with { Peers = [first.Address] });
-        await using var prices = await late.Flood.Topic("prices", PriceJson.Default.Price).LatestMapAsync();
+        await using var prices = await late.Flood.Topic("prices", PriceJson.Default.Price).MapAsync();
 
         Assert.Equal(1999, prices.Count);
         Assert.Equal(1999, prices.Keys.Distinct().Count());
@@ -33,7 +33,7 @@ public sealed class LatestMapTests
         await using var node = TestNode.Start("node");
         var topic = node.Flood.Topic("prices", PriceJson.Default.Price);
         await topic.AppendAsync(new Price("x", 1), key: "a");
-        var prices = await topic.LatestMapAsync();
+        var prices = await topic.MapAsync();
         var changes = new ConcurrentQueue<FloodMapChange<Price>>();
         prices.Changed += _ => throw new InvalidOperationException("a handler that fails");
         prices.Changed += changes.Enqueue;
@@ -41,7 +41,7 @@ public sealed class LatestMapTests
         await topic.AppendAsync(new Price("no key", 1));
         await topic.AppendAsync(new Price("x", 2), key: "b");
         await Eventually.Holds(() => prices.Count == 2, "the new key is there");
-        await topic.RemoveAsync("a");
+        await prices.RemoveAsync("a");
         await Eventually.Holds(() => changes.Count == 2, "both changes are reported");
 
         Assert.Equal(["b"], prices.Keys);
@@ -62,13 +62,13 @@ public sealed class LatestMapTests
         var topic = node.Flood.Topic("prices", PriceJson.Default.Price);
         await topic.AppendAsync(new Price("x", 1), key: "removed");
         await topic.AppendAsync(new Price("x", 1), key: "slow");
-        await using var prices = await topic.LatestMapAsync();
+        await using var prices = await topic.MapAsync();
         using var gate = new ManualResetEventSlim();
         prices.Changed += change => gate.Wait(Eventually.DefaultTimeout);
 
         await topic.AppendAsync(new Price("x", 2), key: "slow");
         await Eventually.Holds(() => prices["slow"].Rate == 2, "the handler is busy");
-        Assert.IsType<Appended>(await topic.RemoveAsync("removed"));
+        await topic.RemoveKeyAsync("removed");
         Assert.IsType<Appended>(await topic.AppendAsync(new Price("x", 3), key: "in its place"));
         Assert.Equal(1, (await node.Flood.StatsAsync()).RemovalsForgotten);
         gate.Set();
@@ -79,60 +79,38 @@ public sealed class LatestMapTests
     }
 
     [Fact]
-    public async Task ListenAsync_with_replay_completes_after_the_replay_is_delivered()
+    public async Task Actor_subscription_with_replay_completes_after_the_replay_is_delivered()
     {
         await using var node = TestNode.Start("node");
         var topic = node.Flood.Topic("prices", PriceJson.Default.Price);
-        for (var i = 0; i < 2000; i++) topic.Append(new Price("x", i), key: $"k{i}");
-        for (var i = 0; i < 50; i++) topic.Append(new Price("y", i));
+        for (var i = 0; i < 2000; i++) await topic.AppendAsync(new Price("x", i), key: $"k{i}");
+        for (var i = 0; i < 50; i++) await topic.AppendAsync(new Price("y", i));
         var (byTopic, byAll) = (0, 0);
-        await topic.ListenAsync(_ => byTopic++, replay: true);
+        await topic.SubscribeAsync(Actor<TopicMessage<Price>>(node, _ => Interlocked.Increment(ref byTopic)), true);
         Assert.Equal(2050, byTopic);
-        await node.Flood.ListenAsync(new FloodCallbacks { OnChange = _ => byAll++ }, replay: true);
+        await node.Flood.SubscribeAsync(Actor<MessageAppended>(node, _ => Interlocked.Increment(ref byAll)), true);
         Assert.Equal(2050, byAll);
         // The task also completes when the replay is empty.
-        await node.Flood.Topic("other", FloodCodec.Text).ListenAsync(_ => { }, replay: true);
+        await node.Flood.Topic("other", FloodCodec.Text).SubscribeAsync(Actor<object>(node, _ => { }), replay: true);
     }
 
     [Fact]
-    public async Task Undecodable_value_is_reported_and_its_key_is_omitted_from_the_map()
-    {
-        await using var node = TestNode.Start("node");
-        var next = node.Flood.Topic("sides", FloodCodec.Json<string>());
-        await next.AppendAsync("Buy", key: "a");
-        await next.AppendAsync("Hold", key: "b");
-        var options = new JsonSerializerOptions { Converters = { new JsonStringEnumConverter<Topics.Side>() } };
-        var unreadable = new ConcurrentQueue<MessageUndecodable>();
-        await using var sides = await node.Flood.Topic("sides", FloodCodec.Json<Topics.Side>(options))
-            .LatestMapAsync(unreadable.Enqueue);
-        Assert.Equal([KeyValuePair.Create("a", Topics.Side.Buy)], sides);
-        Assert.Equal("b", Assert.Single(unreadable).Message.Key);
-
-        await next.AppendAsync("Hold", key: "a");
-        await Eventually.Holds(() => sides.Count == 0 && unreadable.Count == 2, "the outdated value is removed");
-        await next.AppendAsync("Sell", key: "b");
-        await Eventually.Holds(
-            () => sides.TryGetValue("b", out var side) && side == Topics.Side.Sell, "the key has a decodable value");
-    }
-
-    [Fact]
-    public async Task Reading_Value_of_a_removal_throws_with_ListenAsync_and_returns_the_default_with_Listen()
+    public async Task Reading_Value_of_a_removal_throws_in_an_actor_and_returns_the_default_in_a_loop()
     {
         await using var node = TestNode.Start("node");
         var topic = node.Flood.Topic("prices", PriceJson.Default.Price);
-        var (delivered, earlier) =
-            (new ConcurrentQueue<TopicMessage<Price>>(), new ConcurrentQueue<TopicMessage<Price>>());
-        await topic.ListenAsync(delivered.Enqueue);
-        await topic.Listen(earlier.Enqueue);
-        await topic.RemoveAsync("a");
-        await Eventually.Holds(() => delivered.Count + earlier.Count == 2, "both subscribers have been notified");
+        var delivered = new ConcurrentQueue<TopicMessage<Price>>();
+        await topic.SubscribeAsync(Actor<TopicMessage<Price>>(node, delivered.Enqueue));
+        var loop = topic.MessagesAsync();
+        await topic.RemoveKeyAsync("a");
+        await Eventually.Holds(() => !delivered.IsEmpty, "the actor has been notified");
 
         var removal = Assert.Single(delivered);
         Assert.True(removal.IsRemoval);
         var missing = Assert.Throws<InvalidOperationException>(() => removal.Value);
         Assert.Contains("IsRemoval", missing.Message, StringComparison.Ordinal);
         Assert.Contains("removed a", removal.ToString(), StringComparison.Ordinal);
-        Assert.Null(Assert.Single(earlier).Value);
+        Assert.Null((await loop.FirstAsync().AsTask().Soon()).Value);
     }
 
     [Fact]
@@ -141,15 +119,15 @@ public sealed class LatestMapTests
         await using var first = TestNode.Start("first");
         await using var second = TestNode.Start("second");
         Assert.IsType<Connected>(await second.Flood.ConnectAsync(first.Address));
-        await using var flags = await second.Flood.Topic("flags", FloodCodec.Text).LatestMapAsync();
+        await using var flags = await second.Flood.Topic("flags", FloodCodec.Text).MapAsync();
         var changes = new ConcurrentQueue<FloodMapChange<string>>();
         flags.Changed += changes.Enqueue;
         var written = first.Flood.Topic("flags", FloodCodec.Text);
-        var brief = new AppendOptions { Key = "beta", Lifetime = TimeSpan.FromMilliseconds(300) };
+        await using var writer = await written.MapAsync();
         // The reader pauses first, so that its clock cannot be ahead of the writer's.
         second.Clock.Pause();
         first.Clock.Pause();
-        await written.AppendAsync("on", brief).OrThrow();
+        await writer.SetAsync("beta", "on", new() { TimeToLive = TimeSpan.FromMilliseconds(300) });
         await Eventually.Holds(() => !changes.IsEmpty, "the value has arrived");
         first.Clock.Resume();
         second.Clock.Resume();
@@ -157,9 +135,11 @@ public sealed class LatestMapTests
         await Eventually.Holds(() => changes.Count == 2, "the value was added and has expired");
         Assert.Equal([false, true], changes.Select(change => change.IsRemoval));
         Assert.Empty(flags);
-        await Eventually.HoldsAsync(async () => await written.LatestAsync("beta") is null, "the writer's copy expired");
-        await Assert.ThrowsAsync<ArgumentException>(() => written.AppendAsync("on", brief with { Key = null }));
+        await Eventually.Holds(() => writer.Count == 0, "the writer's copy expired");
         await Assert.ThrowsAsync<ArgumentOutOfRangeException>(
-            () => written.AppendAsync("on", brief with { Lifetime = TimeSpan.Zero }));
+            () => writer.SetAsync("beta", "on", new() { TimeToLive = TimeSpan.Zero }));
     }
+
+    private static IActorRef Actor<T>(TestNode node, Action<T> receive) =>
+        node.System.ActorOf(actor => actor.Receive<T>((message, _) => receive(message)));
 }

@@ -11,7 +11,7 @@ public sealed class MapWallClockJumpTests
         await topic.AppendAsync("100", key: "EUR");
         await topic.AppendAsync("100", key: "GBP");
         await topic.AppendAsync("100", key: "CHF");
-        await using var map = await topic.LatestMapAsync();
+        await using var map = await topic.MapAsync();
 
         SteadyScheduler.Of(node.System).StepWallClock(TimeSpan.FromDays(-365));
         await map.SetAsync("EUR", "0");
@@ -19,6 +19,6 @@ public sealed class MapWallClockJumpTests
         await map.SetAsync("USD", "5");
 
         Assert.Equal(["CHF=100", "EUR=0", "USD=5"], map.Select(pair => $"{pair.Key}={pair.Value}").Order());
-        Assert.Equal(["CHF", "EUR", "USD"], (await topic.LatestAsync()).Select(value => value.Key));
+        Assert.Equal(["CHF", "EUR", "USD"], (await topic.KeyedMessagesAsync()).Select(value => value.Key));
     }
 }

@@ -32,7 +32,8 @@ public sealed class MapWriteTests
         await map.Topic.AppendAsync(1, "earlier");
         await Eventually.Holds(() => map.ContainsKey("earlier"), "the handler is running");
         var write = map.SetAsync("key", 2);
-        await Eventually.HoldsAsync(async () => await map.Topic.LatestAsync("key") is not null, "the node has the key");
+        await Eventually.HoldsAsync(
+            async () => await map.Topic.KeyedMessageAsync("key") is not null, "the node has the key");
         await node.Flood.StatsAsync();
         var wasEarly = write.IsCompleted;
         gate.Set();

@@ -4,13 +4,13 @@ using FloodActors.Storage;
 namespace FloodActors.Tests.Topics;
 
 /// <summary>
-/// When message ids are content hashes, equal values are deduplicated. <c>MayRepeat</c> adds hidden padding, so that
-/// equal values become separate messages.
+/// When message ids are content hashes, equal values are deduplicated. <c>PublishAsync</c> and <c>MayRepeat</c> add
+/// hidden padding, so that equal values become separate messages.
 /// </summary>
 public sealed class RepeatedValueTests
 {
     [Fact]
-    public async Task Equal_values_with_MayRepeat_arrive_as_separate_unmodified_messages()
+    public async Task Repeated_values_arrive_as_separate_unmodified_messages()
     {
         await using var first = TestNode.Start("first");
         await using var second = TestNode.Start("second");
@@ -18,15 +18,15 @@ public sealed class RepeatedValueTests
         Assert.IsType<Connected>(await second.Flood.ConnectAsync(first.Address));
         Assert.IsType<Connected>(await third.Flood.ConnectAsync(second.Address));
         var (prices, texts) = (new ConcurrentQueue<Price>(), new ConcurrentQueue<string>());
-        await third.Flood.Topic("orders", PriceJson.Default.Price).ListenAsync(m => prices.Enqueue(m.Value));
-        await third.Flood.Topic("notes", FloodCodec.Text).ListenAsync(m => texts.Enqueue(m.Value));
+        await third.Flood.Topic("orders", PriceJson.Default.Price).OnEachAsync(m => prices.Enqueue(m.Value));
+        await third.Flood.Topic("notes", FloodCodec.Text).OnEachAsync(m => texts.Enqueue(m.Value));
 
-        var orders = first.Flood.Topic("orders", PriceJson.Default.Price).MayRepeat();
+        var orders = first.Flood.Topic("orders", PriceJson.Default.Price);
         var notes = first.Flood.Topic("notes", FloodCodec.Text);
         for (var i = 0; i < 3; i++)
         {
-            Assert.True((await orders.AppendAsync(new Price("x", 1)).OrThrow()).IsNew);
-            Assert.True((await notes.AppendAsync(" a \t", new AppendOptions { MayRepeat = true }).OrThrow()).IsNew);
+            await orders.PublishAsync(new Price("x", 1));
+            await notes.PublishAsync(" a \t");
             Assert.True((await first.Flood.AppendAsync(FloodPayload.Text("hello").MayRepeat()).OrThrow()).IsNew);
         }
         Assert.True((await first.Flood.FlushAsync()).IsComplete);
@@ -40,12 +40,11 @@ public sealed class RepeatedValueTests
     }
 
     [Fact]
-    public async Task MayRepeat_accepts_bytes_in_a_topic_and_rejects_JSON_without_a_topic()
+    public async Task Bytes_can_be_repeated_in_a_topic_but_JSON_without_a_topic_cannot()
     {
         await using var content = TestNode.Start("content");
-        var bytes = content.Flood.Topic("bytes", FloodCodec.Bytes).MayRepeat();
-        Assert.True((await bytes.AppendAsync([1]).OrThrow()).IsNew);
-        Assert.True((await bytes.AppendAsync([1]).OrThrow()).IsNew);
+        var bytes = content.Flood.Topic("bytes", FloodCodec.Bytes);
+        Assert.NotEqual(await bytes.PublishAsync([1]), await bytes.PublishAsync([1]));
         var refused = await Assert.ThrowsAsync<FloodRejectedException>(
             () => content.Flood.AppendAsync(FloodPayload.Json("[1]").MayRepeat()).OrThrow());
         Assert.Contains("message-id = sequence", refused.Message, StringComparison.Ordinal);
@@ -54,9 +53,8 @@ public sealed class RepeatedValueTests
 
         await using var sequence = TestNode.Start(
             "sequence", configure: s => s with { MessageId = MessageIdMode.Sequence });
-        bytes = sequence.Flood.Topic("bytes", FloodCodec.Bytes).MayRepeat();
-        Assert.True((await bytes.AppendAsync([1]).OrThrow()).IsNew);
-        Assert.True((await bytes.AppendAsync([1]).OrThrow()).IsNew);
+        bytes = sequence.Flood.Topic("bytes", FloodCodec.Bytes);
+        Assert.NotEqual(await bytes.PublishAsync([1]), await bytes.PublishAsync([1]));
         var data = await sequence.Flood.DataAsync();
         Assert.All(data.Messages, message => Assert.Equal(1, message.Encoded.Length));
     }

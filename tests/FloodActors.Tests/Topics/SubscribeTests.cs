@@ -37,7 +37,7 @@ public sealed class SubscribeTests : IAsyncLifetime
         await using var first = await Topic.SubscribeAsync(now.HandleAsync);
         await using var second = await Topic.SubscribeAsync(
             oldest.HandleAsync, new() { Start = StartPosition.Oldest, IncludeRemovals = true });
-        await Topic.RemoveAsync("key");
+        await Topic.RemoveKeyAsync("key");
         Assert.Single(await oldest.CallsAsync(2), call => call.Message.IsRemoval);
         await Topic.PublishAsync("new");
         await Topic.PublishAsync("last");
@@ -112,20 +112,18 @@ public sealed class SubscribeTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task ListenAsync_treats_a_wildcard_pattern_as_a_literal_topic_name_and_logs_a_warning()
+    public async Task Loop_treats_a_wildcard_pattern_as_a_literal_topic_name_and_logs_a_warning()
     {
         var (actor, warnings) = StartActor();
         _node.System.EventStream.Subscribe(actor, typeof(Warning));
-        var (topic, received) = (_node.Flood.Topic<string>("prices.*"), new ConcurrentQueue<string>());
-        await topic.ListenAsync(message => received.Enqueue(message.Value));
+        var topic = _node.Flood.Topic<string>("prices.*");
+        var first = topic.MessagesAsync().FirstAsync().AsTask();
         await _node.Flood.Topic<string>("prices.eur").PublishAsync("other");
         await topic.AppendAsync("literal");
+        Assert.Equal("literal", (await first.Soon()).Value);
         await Eventually.Holds(
-            () => !received.IsEmpty
-                && warnings.Any(line => $"{line}".Contains("literal topic name", StringComparison.Ordinal)),
-            "the message and the warning arrive");
-        Assert.Equal(["literal"], received);
-        Assert.Contains(warnings, line => $"{line}".Contains("literal topic name", StringComparison.Ordinal));
+            () => warnings.Any(line => $"{line}".Contains("literal topic name", StringComparison.Ordinal)),
+            "the warning arrives");
     }
 
     [Fact]

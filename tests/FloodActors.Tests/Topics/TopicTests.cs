@@ -27,7 +27,7 @@ public sealed class TopicTests
         Assert.IsType<Connected>(await last.Flood.ConnectAsync(middle.Address));
         var inbox = new ConcurrentQueue<object>();
         await last.Flood.Topic("prices", PriceJson.Default.Price)
-            .Subscribe(last.System.ActorOf(Props.Create(() => new MessageCollectorActor(inbox))));
+            .SubscribeAsync(last.System.ActorOf(Props.Create(() => new MessageCollectorActor(inbox))));
 
         var prices = first.Flood.Topic("prices", PriceJson.Default.Price);
         Assert.IsType<Appended>(await first.Flood.AppendAsync("of no topic"));
@@ -55,7 +55,7 @@ public sealed class TopicTests
         var chat = node.Flood.Topic<string>("chat");
         await chat.AppendAsync("one");
         var heard = new ConcurrentQueue<string>();
-        await chat.Listen(m => heard.Enqueue(m.Value), replay: true);
+        await chat.OnEachAsync(m => heard.Enqueue(m.Value), new() { Start = StartPosition.Oldest });
         await node.Flood.Topic<byte[]>("other").AppendAsync([1, 2]);
         await chat.AppendAsync("two");
         await Eventually.Holds(() => heard.SequenceEqual(["one", "two"]), "the callback heard both");
@@ -76,7 +76,8 @@ public sealed class TopicTests
         await using var node = TestNode.Start("node");
         var events = new ConcurrentQueue<FloodEvent>();
         var values = new ConcurrentQueue<byte[]>();
-        await node.Flood.Topic<byte[]>("prices").Listen(m => values.Enqueue(m.Value), events.Enqueue);
+        await node.Flood.Topic<byte[]>("prices")
+            .OnEachAsync(m => values.Enqueue(m.Value), new() { OnUndecodable = events.Enqueue });
         await node.Flood.Topic("prices", PriceJson.Default.Price).AppendAsync(new Price("EUR/USD", 1));
         await node.Flood.Topic<byte[]>("prices").AppendAsync([1]);
         await Eventually.Holds(() => values.Count == 1, "the decodable message is delivered");
@@ -91,7 +92,7 @@ public sealed class TopicTests
     {
         await using var node = TestNode.Start("node");
         var read = new ConcurrentQueue<LaterPrice>();
-        await node.Flood.Topic("prices", PriceJson.Default.LaterPrice).Listen(m => read.Enqueue(m.Value));
+        await node.Flood.Topic("prices", PriceJson.Default.LaterPrice).OnEachAsync(m => read.Enqueue(m.Value));
         await node.Flood.Topic("prices", PriceJson.Default.Price).AppendAsync(new Price("EUR/USD", 1));
         await Eventually.Holds(() => !read.IsEmpty, "the message is delivered");
         Assert.Equal(new LaterPrice("EUR/USD"), Assert.Single(read));
@@ -104,14 +105,14 @@ public sealed class TopicTests
         var events = new ConcurrentQueue<FloodEvent>();
         var read = new ConcurrentQueue<object>();
         var objects = node.Flood.Topic("objects", FloodCodec.Objects<object>());
-        await objects.Listen(m => read.Enqueue(m.Value));
+        await objects.OnEachAsync(m => read.Enqueue(m.Value));
         Assert.IsType<Appended>(await objects.AppendAsync(new Price("EUR/USD", 1)));
         var rejected = Assert.IsType<Rejected>(await objects.AppendAsync(new Uri("http://x")));
         Assert.Equal(RejectReason.TypeNotAllowed, rejected.Rejection.Reason);
         await Eventually.Holds(() => read.SequenceEqual([new Price("EUR/USD", 1)]), "the object was read");
 
         var broken = node.Flood.Topic("broken", new BrokenCodec());
-        await broken.Listen(_ => { }, events.Enqueue);
+        await broken.OnEachAsync(_ => { }, new() { OnUndecodable = events.Enqueue });
         rejected = Assert.IsType<Rejected>(await broken.AppendAsync("no"));
         Assert.Equal(RejectReason.NotSerializable, rejected.Rejection.Reason);
         Assert.Contains("'broken' cannot write", rejected.Rejection.Message, StringComparison.Ordinal);

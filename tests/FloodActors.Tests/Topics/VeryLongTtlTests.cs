@@ -12,15 +12,16 @@ public sealed class VeryLongTtlTests
         await using var peer = TestNode.Start("peer");
         Assert.IsType<Connected>(await peer.Flood.ConnectAsync(node.Address));
         var flags = node.Flood.Topic("flags", FloodCodec.Text);
-        var flag = await flags.AppendAsync(
-            "on", new AppendOptions { Key = "beta", Lifetime = TimeSpan.FromDays(20_000) }).OrThrow();
+        await flags.SetKeyAsync("beta", "on", TimeSpan.FromDays(20_000));
+        var flag = (await flags.KeyedMessageAsync("beta"))!;
         var there = peer.Flood.Topic("flags", FloodCodec.Text);
-        await Eventually.HoldsAsync(async () => await there.LatestAsync("beta") is not null, "the peer has the value");
+        await Eventually.HoldsAsync(
+            async () => await there.KeyedMessageAsync("beta") is not null, "the peer has the value");
 
         // ExpireAsync does nothing unless it is given the message id of the key's current value.
         Assert.False(await there.ExpireAsync("beta", default));
         Assert.True(await there.ExpireAsync("beta", flag.Id));
-        await Eventually.HoldsAsync(async () => await flags.LatestAsync("beta") is null, "the value has expired");
+        await Eventually.HoldsAsync(async () => await flags.KeyedMessageAsync("beta") is null, "the value has expired");
         Assert.False(await there.ExpireAsync("beta", flag.Id));
     }
 }

@@ -1,3 +1,4 @@
+using Akka.Actor.Dsl;
 using FloodActors.Groups.Records;
 
 namespace FloodActors.Groups.Tests;
@@ -13,10 +14,8 @@ public sealed class NewGroupInOldStoreTests : InFolder
             KeepBytes = 1 << 20, Configure = settings => settings with { Capacity = 1 },
         }.Start();
         var missed = 0L;
-        await using var listener = await node.Flood.Listen(new FloodCallbacks
-        {
-            OnEvent = @event => Interlocked.Add(ref missed, @event is SubscriberMissed ? 1 : 0),
-        });
+        await node.Flood.SubscribeAsync(node.System.ActorOf(
+            actor => actor.Receive<SubscriberMissed>((_, _) => Interlocked.Increment(ref missed))));
         for (var i = 0; i < 300; i++) await node.Flood.Topic<string>("other").PublishAsync(new string('x', 10_000));
         await node.Flood.AppendAsync("stored", DurabilityLevel.OnDisk);
         await Eventually.HoldsAsync(

@@ -26,7 +26,7 @@ public sealed class DamagedGroupDeadLetterTests : InFolder
         await node.Orders.PublishAsync(order);
         var values = node.Flood.Topic<JsonElement>("$flood.shared");
         await Eventually.HoldsAsync(
-            async () => (await values.LatestAsync()).Any(value => value.Key![0] == 'd'),
+            async () => (await values.ListLatestAsync()).Any(value => value.Key![0] == 'd'),
             "the dead letter is replicated");
         var position = Assert.Single(await node.Flood.DeadLetterPositionsAsync("billing", "orders")).Key;
         // The node may not have written the row yet, so damage the table until the node reads the damage.

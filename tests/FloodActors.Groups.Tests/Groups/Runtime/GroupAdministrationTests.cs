@@ -51,9 +51,9 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         if (member == "offline") await _worker.Abort();
 
         if (call == "file") await Eventually.Holds(() => Discard(path) == 1, "the row is stored and discarded");
-        if (call == "store") Assert.True(await _worker.Flood.DiscardAsync("billing", "orders"));
+        if (call == "store") Assert.Equal(1, await _worker.Flood.Store.DeadLetters("billing", "orders").DiscardAsync());
         if (call == "group") Assert.Equal(1, await DeadLetters.DiscardAsync());
-        if (call == "forget") Assert.True(await _worker.Flood.ForgetSubscriberAsync("billing", "orders"));
+        if (call == "forget") Assert.True(await _worker.Flood.Store.DeleteSubscriptionAsync("billing", "orders"));
 
         if (member == "offline") _worker.Start();
         if (member != "running") _consumer = await JoinAsync(_worker);
@@ -88,7 +88,7 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         await using var successor = await JoinAsync(_producer);
         _isFixed = true;
 
-        Assert.True(await _worker.Flood.RetryAsync("billing", "orders"));
+        Assert.Equal(1, await _worker.Flood.Store.DeadLetters("billing", "orders").RetryAsync());
 
         await Eventually.HoldsAsync(
             async () => (await _worker.Flood.ReadDeadLettersAsync("billing", "orders")).Count == 0,
@@ -105,8 +105,8 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => DeleteAsync(_producer));
         Assert.Contains("worker", refusal.Message, StringComparison.Ordinal);
         await Assert.ThrowsAsync<InvalidOperationException>(() => DeleteAsync(_worker));
-        Assert.False(await _producer.Flood.ForgetSubscriberAsync("$group:billing", "orders"));
-        Assert.False(await _worker.Flood.ForgetSubscriberAsync("billing", "orders"));
+        Assert.False(await _producer.Flood.Store.DeleteSubscriptionAsync("$group:billing", "orders"));
+        Assert.False(await _worker.Flood.Store.DeleteSubscriptionAsync("billing", "orders"));
 
         Assert.Equal((1, 1), (await DeadLetters.CountAsync(), await _consumer.DeadLetters.CountAsync()));
     }
@@ -116,10 +116,10 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
     {
         await StopMemberAsync();
         await Eventually.HoldsAsync(
-            async () => await _producer.Flood.SubscribersAsync() is [{ Name: "$group:billing" }],
+            async () => await _producer.Flood.Store.ListSubscriptionsAsync() is [{ Name: "$group:billing" }],
             "the producer keeps the group's messages");
 
-        Assert.True(await _producer.Flood.ForgetSubscriberAsync("$group:billing", "orders"));
+        Assert.True(await _producer.Flood.Store.DeleteSubscriptionAsync("$group:billing", "orders"));
 
         await AssertIsDeletedAsync(_producer, _worker);
         Assert.Empty(await _worker.Flood.ReadDeadLettersAsync("billing", "orders"));
@@ -131,11 +131,11 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         await StopMemberAsync();
         await _producer.Orders.PublishAsync(new Order(2, "Bob"));
 
-        Assert.True(await _worker.Flood.ForgetSubscriberAsync("billing", "orders"));
+        Assert.True(await _worker.Flood.Store.DeleteSubscriptionAsync("billing", "orders"));
 
         await Eventually.HoldsAsync(
             async () => await _worker.Flood.GetGroupsAsync() is [{ Lag: 1 }]
-                && await _worker.Flood.SubscribersAsync() is [{ Name: "$group:billing", Behind: > 0 }],
+                && await _worker.Flood.Store.ListSubscriptionsAsync() is [{ Name: "$group:billing", Behind: > 0 }],
             "the node keeps the unhandled order for the group");
     }
 
@@ -172,7 +172,7 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
 
         Assert.True(await DeleteAsync(_worker));
 
-        Assert.Equal("billing", Assert.Single(await _worker.Flood.SubscribersAsync()).Name);
+        Assert.Equal("billing", Assert.Single(await _worker.Flood.Store.ListSubscriptionsAsync()).Name);
     }
 
     [Fact]
@@ -200,7 +200,8 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         foreach (var node in nodes)
         {
             await Eventually.HoldsAsync(
-                async () => await node.Flood.GetGroupsAsync() is [] && await node.Flood.SubscribersAsync() is [],
+                async () => await node.Flood.GetGroupsAsync() is []
+                    && await node.Flood.Store.ListSubscriptionsAsync() is [],
                 "the node lists neither the group nor its offsets");
         }
     }

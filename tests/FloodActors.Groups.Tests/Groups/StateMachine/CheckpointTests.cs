@@ -28,7 +28,7 @@ public sealed class CheckpointTests : InFolder
         await consumer.DisposeAsync();
 
         var values = node.Flood.Topic(GroupMessageDto.Topic, GroupMessageJsonContext.Default.GroupValueDto);
-        var checkpoint = Assert.Single(await values.LatestAsync(_ => { })).Value.Checkpoint!;
+        var checkpoint = Assert.Single(await values.ListLatestAsync()).Value.Checkpoint!;
         // A few gaps are allowed: the first ticks can arrive before the group member knows that their publisher also
         // publishes orders.
         Assert.InRange(MessageIdRangeSet.Decode(checkpoint.Finished).RangeCount, 1, 10);

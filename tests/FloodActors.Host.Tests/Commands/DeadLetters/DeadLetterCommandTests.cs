@@ -73,18 +73,18 @@ public sealed class DeadLetterCommandTests : InFolder
     {
         var shop = new RestartableNode("shop", Folder);
         shop.Start();
-        await shop.Flood.ListenAsync("billing", Bill, new SubscriberOptions { Attempts = 1 });
-        foreach (var order in new[] { "good", "bad", "next" }) await shop.Append(order);
+        await shop.Flood.SubscribeAsync<string>(">", Bill, new() { DurableName = "billing", MaxAttempts = 1 });
+        foreach (var order in new[] { "good", "bad", "next" }) await shop.Publish(order);
         await Eventually.HoldsAsync(
             async () => (await Run("dead-letters", "--store", shop.File)).Out.Length > 0,
             "an order is dead-lettered");
         return shop;
     }
 
-    private Task Bill(FloodMessage order)
+    private Task Bill(MessageContext<string> order)
     {
-        if (order.AsText() == "bad" && !_isFixed) throw new IOException("no such customer");
-        _billed.Enqueue(order.AsText());
+        if (order.Value == "bad" && !_isFixed) throw new IOException("no such customer");
+        _billed.Enqueue(order.Value);
         return Task.CompletedTask;
     }
 }

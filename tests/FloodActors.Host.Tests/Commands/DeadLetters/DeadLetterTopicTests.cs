@@ -34,10 +34,10 @@ public sealed class DeadLetterTopicTests : LocalApplicationTestBase
     public async Task Subscription_to_all_topics_takes_precedence_over_a_group_with_its_name()
     {
         await using var group = await FailOneMessage(Shop, "orders");
-        await Shop.Flood.ListenAsync(
-            "billing", message => message.Topic is null ? throw new IOException("bad text") : Task.CompletedTask,
-            new SubscriberOptions { Attempts = 1 });
-        await Shop.Append("text");
+        await Shop.Flood.SubscribeAsync<string>(
+            ">", text => text.Value == "text" ? throw new IOException("bad text") : Task.CompletedTask,
+            new() { DurableName = "billing", MaxAttempts = 1 });
+        await Shop.Flood.Topic<string>("texts").PublishAsync("text");
 
         await Eventually.HoldsAsync(
             async () => (await Run("dead-letters", "billing", "--json")).Contains("bad text", StringComparison.Ordinal),
@@ -47,7 +47,7 @@ public sealed class DeadLetterTopicTests : LocalApplicationTestBase
     [Fact]
     public async Task Subscription_to_all_topics_is_selected_even_without_dead_letters()
     {
-        await Shop.Flood.ListenAsync("billing", _ => Task.CompletedTask, new SubscriberOptions());
+        await Shop.Flood.SubscribeAsync<string>(">", _ => Task.CompletedTask, new() { DurableName = "billing" });
         await using var orders = await FailOneMessage(Shop, "orders");
         Assert.StartsWith("no dead letters for billing", await ErrorOf("retry", "billing", "--node", "shop"));
 

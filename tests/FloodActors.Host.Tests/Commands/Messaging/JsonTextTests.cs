@@ -42,14 +42,14 @@ public sealed class JsonTextTests : LocalApplicationTestBase
     public async Task Subscriber_reads_a_map_value_and_its_removal()
     {
         var limits = Shop.Flood.Topic<int>("limits");
-        var read = new ConcurrentQueue<TopicMessage<int>>();
-        await limits.Listen(read.Enqueue);
+        var read = new ConcurrentQueue<MessageContext<int>>();
+        await limits.OnEachAsync(read.Enqueue, new() { IncludeRemovals = true });
 
         await Send("--topic", "limits", "--key", "k", "5");
-        Assert.Equal(5, (await limits.LatestAsync("k"))!.Value);
+        Assert.Equal(5, (await limits.ReadMapAsync())["k"]);
         await Send("--topic", "limits", "--key", "k", "--remove");
 
-        await Eventually.Holds(() => read.Any(message => message.IsRemoval), "the removal has arrived");
+        await Eventually.Holds(() => read.Any(context => context.Message.IsRemoval), "the removal has arrived");
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class JsonTextTests : LocalApplicationTestBase
             "worker", Cli.Folder, settings => settings with { Peers = [Shop.Address], Validator = validator });
         worker.Start();
         var handled = new ConcurrentQueue<int>();
-        await worker.Flood.Topic<Order>("orders").Listen(order => handled.Enqueue(order.Value.Id));
+        await worker.Flood.Topic<Order>("orders").OnEachAsync(order => handled.Enqueue(order.Value.Id));
 
         await Assert.ThrowsAsync<FloodRejectedException>(
             async () => await worker.Flood.Topic<string>("orders").PublishAsync("""{"id":-1}"""));

@@ -99,10 +99,10 @@ public sealed class LocalNodeTests : IAsyncLifetime, IDisposable
         const string Text = "a\u202Eb";
         await using var server = OpenAdminSocket();
         await _shop.Flood.DescribeAsync(JsonSerializer.SerializeToElement(new[] { Text }));
-        await _shop.Flood.ListenAsync(
-            "billing", _ => Task.FromException(new IOException(Text)), new SubscriberOptions { Attempts = 1 });
+        await _shop.Flood.SubscribeAsync<string>(
+            "orders.*", _ => throw new IOException(Text), new() { DurableName = "billing", MaxAttempts = 1 });
         await _shop.Flood.Topic("names", FloodCodec.Text).AppendAsync(Text, "first");
-        await _shop.Append(Text);
+        await _shop.Flood.Topic<string>("orders.new").PublishAsync(Text);
         await Eventually.HoldsAsync(
             async () => (await Run("dead-letters")).Length > 0, "a message is dead-lettered");
         string[][] commands = [["nodes"], ["keys"], ["get", "names", "first"], ["dead-letters", "billing"]];

@@ -30,11 +30,11 @@ internal sealed class NodeRun
 
     public List<string> Warnings => _logged.Warnings;
 
-    public Subscriber Subscribe(string identity = SubscriberIdentity.Lambda, string topic = "numbers")
+    public Subscriber Subscribe(
+        string identity = SubscriberIdentity.Lambda, string topic = "numbers", bool resumes = true)
     {
         var subscriber = State.Subscribers.Add(wantsDrops: false, replay: false, topic);
-        State.Subscribers.Start(
-            subscriber, new(topic) { Identity = identity, Resumes = identity != SubscriberIdentity.Listener });
+        State.Subscribers.Start(subscriber, new(topic) { Identity = identity, Resumes = resumes });
         return subscriber;
     }
 

@@ -26,12 +26,12 @@ public sealed class ResumptionTests
     public void Listener_gets_handled_history_again_unless_it_starts_after_the_initial_sync(bool isAfterSync)
     {
         var first = new NodeRun();
-        var listener = first.Subscribe(SubscriberIdentity.Listener);
+        var listener = first.Subscribe(SubscriberIdentity.Enumeration, resumes: false);
         first.Receive(1);
         first.Pull(listener);
         var second = new NodeRun(first.Stop());
         second.State.Subscribers.Positions.HasAwaitedSync = isAfterSync;
-        listener = second.Subscribe(SubscriberIdentity.Listener);
+        listener = second.Subscribe(SubscriberIdentity.Enumeration, resumes: false);
         second.Receive(1, 2);
 
         Assert.Equal(isAfterSync ? [2L] : [1L, 2L], second.Pull(listener));

@@ -7,7 +7,7 @@ public sealed class UncertainMatchTests
 {
     [Theory]
     [InlineData(SubscriberIdentity.Lambda), InlineData(SubscriberIdentity.Enumeration)]
-    [InlineData(SubscriberIdentity.Listener), InlineData("$actor:Client"), InlineData("/user/client-#")]
+    [InlineData("$actor:Client"), InlineData("/user/client-#")]
     public void Late_subscribers_that_may_be_new_get_notices_and_one_warning_but_count_no_lag(string identity)
     {
         var first = new NodeRun();
