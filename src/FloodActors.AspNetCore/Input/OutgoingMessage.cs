@@ -58,7 +58,7 @@ internal sealed record OutgoingMessage
             var payload = Text is null ? FloodPayload.Json(Json) : FloodPayload.Text(Text);
             return flood.AppendPayloadAsync(MayRepeat ? payload.MayRepeat() : payload, appendOptions);
         }
-        if (Removes) return flood.Topic(Topic, FloodCodec.Text).RemoveWithHeadersAsync(Key!, Headers);
+        if (Removes) return flood.Topic(Topic, FloodCodec.Text).RemoveAsync(Key!, Headers);
         if (Text is not null) return flood.Topic(Topic, FloodCodec.Text).AppendAsync(Text, appendOptions);
         var options = new JsonDocumentOptions { MaxDepth = flood.Settings.JsonMaxDepth };
         using var value = JsonDocument.Parse(Json, options);

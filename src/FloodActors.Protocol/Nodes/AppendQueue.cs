@@ -8,7 +8,7 @@ namespace FloodActors.Nodes;
 /// The bounded queue of appends that wait for the node. The queue passes appends on in batches, which saves a mailbox
 /// message for each.
 /// <para>
-/// Fire-and-forget appends are rejected at the configured limit, and awaited appends at twice the limit. Appends from
+/// Appends without a completion are rejected at the configured limit, and the others at twice the limit. Appends from
 /// subscribers get one more multiple, because other appends may be waiting for those subscribers. Appends that
 /// backpressure holds back stay in the queue and count towards the limit.
 /// </para>

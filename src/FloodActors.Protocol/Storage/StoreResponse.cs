@@ -1,7 +1,7 @@
 namespace FloodActors.Storage;
 
 /// <summary>The completion of a store read or write.</summary>
-internal abstract record StoreResponse
+internal closed record StoreResponse
 {
     /// <summary>The last batch was written.</summary>
     public sealed record Written(StoreExtentAndSize State) : StoreResponse;

@@ -15,10 +15,7 @@ internal sealed class DeadLetterQueues(
     StoredLog storedLog, SharedNodeContext shared, Action<FloodEvent, bool> raise,
     Action<(string Name, string? Topic), DeadLetterCause[]> redeliver)
 {
-    /// <summary>
-    /// A subscription with this many dead letters receives no new messages until it has fewer, unless it has
-    /// <see cref="Subscriber.SkipsUnreadableWhenFull"/>.
-    /// </summary>
+    /// <summary>A subscription with this many dead letters receives no new messages until it has fewer.</summary>
     internal const int MaxPerSubscription = 10_000;
 
     /// <summary>
@@ -95,8 +92,8 @@ internal sealed class DeadLetterQueues(
         _all.GetValueOrDefault(subscriber, []);
 
     /// <summary>True if delivery to a subscription is paused because there are too many dead letters.</summary>
-    public bool MustPause(Subscriber subscriber) => _unsavedBytes >= MaxUnsavedBytes
-        || (!subscriber.SkipsUnreadableWhenFull && CountOf(subscriber.Key) >= MaxPerSubscription);
+    public bool MustPause(Subscriber subscriber) =>
+        _unsavedBytes >= MaxUnsavedBytes || CountOf(subscriber.Key) >= MaxPerSubscription;
 
     /// <summary>True if the subscription has dead-lettered this message or an earlier value of its key.</summary>
     public bool Has((string Name, string? Topic) subscriber, FloodMessage message) =>
@@ -125,20 +122,12 @@ internal sealed class DeadLetterQueues(
         while (batch.DeadLetterUpdates.TryDequeue(out var update))
         {
             if (update.IsPostponement) CopyPostponed(subscriber.Key, update.Message, state: "");
-            else if (subscriber.SkipsUnreadableWhenFull && update.Cause == DeadLetterCause.Unreadable
-                && CountOf(subscriber.Key) >= MaxPerSubscription && !Has(subscriber.Key, update.Message))
-                OnSkipped(subscriber);
-            else
-                Apply(
-                    subscriber.Key, update, pausesWhenFull: !subscriber.SkipsUnreadableWhenFull,
-                    isLogged: TryWarnOfUnreadable(subscriber, update));
+            else Apply(subscriber.Key, update, isLogged: TryWarnOfUnreadable(subscriber, update));
         }
     }
 
     /// <summary>Applies one dead-letter update.</summary>
-    public void Apply(
-        (string Name, string? Topic) subscriber, DeadLetterUpdate update, bool pausesWhenFull = true,
-        bool isLogged = false)
+    public void Apply((string Name, string? Topic) subscriber, DeadLetterUpdate update, bool isLogged = false)
     {
         var wasFull = CountOf(subscriber) >= MaxPerSubscription;
         var (message, cause, reason, attempts) = update;
@@ -155,7 +144,7 @@ internal sealed class DeadLetterQueues(
             OnStored = update.OnStored, NewAttempts = update.NewAttempts, LastFailureTicks = update.LastFailureTicks,
             Ticks = update.Ticks,
         });
-        if (!pausesWhenFull || wasFull || CountOf(subscriber) < MaxPerSubscription) return;
+        if (wasFull || CountOf(subscriber) < MaxPerSubscription) return;
         var full = new SubscriberStuck(subscriber.Name, subscriber.Topic)
         {
             Message = message,
@@ -271,21 +260,6 @@ internal sealed class DeadLetterQueues(
             + $"dead-letter queue (see 'flood dead-letters'): {update.Reason.TrimEnd('.')}. Further occurrences are "
             + $"published as events and not logged. Handler: {handler.DisplayName}");
         return true;
-    }
-
-    /// <summary>
-    /// Counts an undecodable message that was skipped because the dead-letter queue is full. Logs a warning for the
-    /// first one, and again whenever the count has grown tenfold.
-    /// </summary>
-    private void OnSkipped(Subscriber subscriber)
-    {
-        var count = ++subscriber.UnreadableSkipped;
-        if (Math.Log10(count) % 1 != 0) return;
-        var (name, topic) = subscriber.Key;
-        shared.LogWarning(
-            $"The dead-letter queue of the subscriber '{name}'{(topic is null ? "" : $" of the topic '{topic}'")} is "
-            + $"full, so further undecodable messages are reported to the subscriber and skipped ({count} so far). "
-            + $"Retry or discard some of its {MaxPerSubscription} dead letters (see 'flood dead-letters')");
     }
 
     private void UpdateIndex((string Name, string? Topic) subscriber, DeadLetterKey which, DeadLetterCause cause)

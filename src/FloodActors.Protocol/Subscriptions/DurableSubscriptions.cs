@@ -211,24 +211,14 @@ internal sealed partial class DurableSubscriptions
         RecordOffset(subscriber);
     }
 
-    /// <summary>Commits an offset for a subscriber that commits manually, or for an offline subscription.</summary>
+    /// <summary>Commits an offset for a consumer group or an offline subscription.</summary>
     /// <returns>An error message, or null on success.</returns>
     public string? SetOffset(string name, string? topic, long position, bool isGroup = false)
     {
         if (!_storedLog.HasStore) return CheckSubscribe(name, topic);
         if (position < 0 || position > _log.Next)
             return $"There is no position {position}: the next message will have position {_log.Next}.";
-        if (_active.TryGetValue((name, topic), out var subscriber))
-        {
-            if (subscriber.ManualOffset is null)
-            {
-                return $"The subscriber '{name}' is active and commits its offset automatically: end it first, or "
-                    + $"subscribe with SubscriberOptions.SetsPlace.";
-            }
-            subscriber.ManualOffset = position;
-            RecordOffset(subscriber);
-            return null;
-        }
+        if (_active.ContainsKey((name, topic))) return $"The subscriber '{name}' is active: end it first.";
         if (!_offsets.TryGetValue((name, topic), out var offset))
         {
             if (CheckSubscribe(name, topic) is { } full) return full;

@@ -62,17 +62,6 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops) : I
     /// <summary>With an identity: the position and key change at which the latest batch began.</summary>
     public (long Position, long KeyChange)? BatchStart { get; set; }
 
-    /// <summary>The offset of a durable subscriber that commits manually; otherwise null.</summary>
-    public long? ManualOffset { get; set; }
-
-    /// <summary>
-    /// True if a full dead-letter queue does not pause delivery: further undecodable messages are only reported.
-    /// </summary>
-    public bool SkipsUnreadableWhenFull { get; set; }
-
-    /// <summary>The number of messages that were skipped because of <see cref="SkipsUnreadableWhenFull"/>.</summary>
-    public long UnreadableSkipped { get; set; }
-
     /// <summary>The dead letters being redelivered ahead of new messages, or null.</summary>
     public DeadLetterReader? Redelivery { get; set; }
 
@@ -284,7 +273,7 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops) : I
             _handled = Topic is not null && AwakeIndex < 0 ? end : Next;
             _keysHandled = DirtyKeys?.SentUpTo(keyChanges) ?? keyChanges;
         }
-        var handled = ManualOffset ?? Math.Max(_handled, _currentBatch?.Handled ?? 0);
+        var handled = Math.Max(_handled, _currentBatch?.Handled ?? 0);
         return new SubscriptionOffset(Key.Name, Key.Topic, handled, _keysHandled, 0);
     }
 

@@ -16,14 +16,8 @@ public sealed partial class FloodActor
         EscapingLogger.For(Context.System, typeof(ListenerActor), Context);
     private DeliveryAttemptJournal? _attemptJournal;
 
-    private void SubscribeFromStart(FloodCallbacks callbacks)
-    {
-        var listener = CallbackSink.Describe(callbacks, replay: false);
-        Subscribe(new CallbackSink(callbacks)
-        {
-            Description = listener with { Identity = SubscriberIdentity.NodeCallbacks },
-        });
-    }
+    private void SubscribeFromStart(FloodCallbacks callbacks) =>
+        Subscribe(new CallbackSink(callbacks) { Description = CallbackSink.Describe(callbacks) });
 
     private SubscribeResult Subscribe(SubscriberDeliverySink sink)
     {
@@ -40,7 +34,8 @@ public sealed partial class FloodActor
             }
             Unsubscribe(old);
         }
-        if (sink.Name is { } name && ClaimName(sink, name) is { } rejection) return rejection;
+        if (sink is DurableHandlerSink { Name: { } name } durable && ClaimName(durable, name) is { } rejection)
+            return rejection;
         StartDelivery(sink);
         if (sink.Watched is not { } subscriber) return new SubscribeResult(sink);
         // This is never a remote watch, because Flood rejects subscribers that belong to another actor system.
@@ -49,7 +44,7 @@ public sealed partial class FloodActor
     }
 
     /// <summary>Reserves the name of a durable subscription. Returns null on success.</summary>
-    private SubscribeResult? ClaimName(SubscriberDeliverySink sink, string name)
+    private SubscribeResult? ClaimName(DurableHandlerSink sink, string name)
     {
         // Free the name if the actor that holds it has terminated. Its replacement may subscribe before this actor has
         // been notified of the termination.
@@ -59,12 +54,9 @@ public sealed partial class FloodActor
         if (_node.State.Subscribers.Durable.CheckSubscribe(name, sink.Topic) is { } why)
             return new SubscribeResult(sink, why, Equals(other, sink.Watched) ? null : other);
         _durableSinks[(name, sink.Topic)] = sink;
-        (sink as DurableHandlerSink)?.OnPostponed = () => _diagnostics.CountPostponed(name, sink.Topic);
-        if (sink is DurableHandlerSink { NeedsJournal: true } durable)
-        {
-            _attemptJournal ??= new DeliveryAttemptJournal($"{_shared.Settings.StorePath}-attempts", _log);
-            durable.Journal = _attemptJournal.For(name, sink.Topic);
-        }
+        sink.OnPostponed = () => _diagnostics.CountPostponed(name, sink.Topic);
+        _attemptJournal ??= new DeliveryAttemptJournal($"{_shared.Settings.StorePath}-attempts", _log);
+        sink.Journal = _attemptJournal.For(name, sink.Topic);
         return null;
     }
 
@@ -73,11 +65,9 @@ public sealed partial class FloodActor
         var (state, system, description) = (_node.State, Context.System, sink.Description);
         var runner = new SubscriberCallbackRunner(sink, system.Dispatchers.Lookup(_shared.Settings.ListenerDispatcher));
         var added = sink.State = _node.Subscribe(runner, sink.WantsDrops, description);
-        added.SkipsUnreadableWhenFull = sink.SkipsUnreadableWhenFull;
         added.Unfinished = sink;
         // A subscription with options does not wait for its replay, and keeps the marker for draining.
         if (description.Replay && sink.Filter is null) added.ReplayEnd = (state.Log.Next, state.Keys.Changes);
-        if (sink.CommitsManually) added.ManualOffset = added.Next;
         if (sink is ActorSink actorSink) actorSink.MaxBatchSize = _shared.Settings.ListenerBatch;
         _sinks.Add(sink);
         if (description.Pattern is { } pattern) _diagnostics.TopicCase.CheckPattern(pattern);

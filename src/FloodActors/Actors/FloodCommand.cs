@@ -13,7 +13,7 @@ namespace FloodActors.Actors;
 /// calls.
 /// </para>
 /// </summary>
-internal abstract record FloodCommand : INoSerializationVerificationNeeded, IDeadLetterSuppression
+internal closed record FloodCommand : INoSerializationVerificationNeeded, IDeadLetterSuppression
 {
     /// <summary>
     /// Tells the node to process its queue of appends, and to collect the counts of appends that were rejected on

@@ -87,15 +87,6 @@ public sealed partial class Flood
         !FloodDiagnostics.IsTraced && !Settings.Trace && Throttle.IsOpen && append.Rejection is null
             && TryAccept(append.Request);
 
-    /// <summary>Traces an append and queues it, without waiting. Returns the rejection, or null.</summary>
-    internal FloodRejection? Submit(in PreparedAppend append)
-    {
-        var span = StartAppendSpan(append.Subject);
-        var rejection = append.Rejection ?? Enqueue(Traced(append).Request);
-        if (span is not null) EndSpan(span, rejection is null ? null : new Rejected(rejection));
-        return rejection;
-    }
-
     /// <inheritdoc cref="AppendQueue.TryAccept"/>
     private bool TryAccept(in AppendRequest request)
     {

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using Akka.Event;
 using FloodActors.Storage;
 
@@ -14,17 +13,12 @@ public sealed partial class Flood
         _shared.Store ?? throw new InvalidOperationException("This node has no store: set flood.store.path.");
 
     /// <summary>
-    /// Lists a durable subscription's dead-letter queue, oldest first. The queue holds messages that were undecodable
-    /// or failed <see cref="SubscriberOptions.Attempts"/> times. A damaged dead letter is omitted and logged.
+    /// Reads a dead-letter queue in this node's store, oldest first. A damaged dead letter is omitted and logged.
     /// </summary>
     /// <param name="name">The subscription's name.</param>
     /// <param name="topic">The subscription's topic; null if it covers all messages.</param>
     /// <exception cref="InvalidOperationException">The node has no store.</exception>
     /// <exception cref="FloodStoreException">The store cannot be read.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<IReadOnlyList<SetAsideMessage>> SetAsideAsync(string name, string? topic = null) =>
-        ReadDeadLettersAsync(name, topic);
-
     internal async Task<IReadOnlyList<SetAsideMessage>> ReadDeadLettersAsync(string name, string? topic)
     {
         var store = RequiredStore;
@@ -40,24 +34,6 @@ public sealed partial class Flood
         }
         return [.. all.Values.Select(SetAsideMessage.Of).Where(one => !IsDiscarded(one.Message.Id, commands))];
     }
-
-    /// <summary>
-    /// Redelivers a subscription's dead-lettered messages, immediately or when the subscription next starts. The CLI
-    /// equivalent is <c>flood retry</c>.
-    /// </summary>
-    /// <param name="name">The subscription's name.</param>
-    /// <param name="topic">The subscription's topic; null if it covers all messages.</param>
-    /// <param name="message">The id of a single message; null for all.</param>
-    /// <returns>False if the dead-letter queue is empty.</returns>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<bool> RetryAsync(string name, string? topic = null, MessageId? message = null) =>
-        ChangeDeadLettersAsync(new(CheckName(name), topic, message, DeadLetterCause.Asked));
-
-    /// <summary>Discards a subscription's dead-lettered messages, so that they are never redelivered.</summary>
-    /// <inheritdoc cref="RetryAsync"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<bool> DiscardAsync(string name, string? topic = null, MessageId? message = null) =>
-        ChangeDeadLettersAsync(new(CheckName(name), topic, message, DeadLetterCause.None));
 
     /// <summary>
     /// Retries or discards dead letters in this node's store. A group's are also discarded on the other nodes. Returns

@@ -1,9 +1,8 @@
-using System.ComponentModel;
 using FloodActors.Storage;
 
 namespace FloodActors;
 
-/// <content>Reads and backs up the log.</content>
+/// <content>Reads the log.</content>
 public sealed partial class Flood
 {
     /// <summary>
@@ -27,17 +26,4 @@ public sealed partial class Flood
 
     internal RunningNodeLogReader CreateLogReader(bool includesCatchUpWindow = false) =>
         new(this, _shared.Store, includesCatchUpWindow);
-
-    /// <summary>
-    /// Makes an online backup of this node's store, containing everything that was stored when the call was made.
-    /// <para>
-    /// Do not copy the store file directly. The latest writes are in the write-ahead log, and a process that closes a
-    /// second handle to the file loses the locks that stop other processes from deleting that log.
-    /// </para>
-    /// </summary>
-    /// <param name="path">The backup file. It appears only when the backup is complete.</param>
-    /// <exception cref="FloodStoreException">The file already exists or cannot be written.</exception>
-    /// <exception cref="InvalidOperationException">The node has no store.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task BackupAsync(string path) => StoreCallRunner.CopyAsync(RequiredStore, path);
 }

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Event;
 using FloodActors.Actors;
@@ -120,11 +119,6 @@ public sealed partial class Flood
             "Flood '{Flood}': WhenConnectedAsync({Count}) has waited {Seconds} s for peers. flood.alone-after does not "
                 + "end this wait",
             Name, count, LongWait.TotalSeconds));
-
-    /// <summary>The former name of <see cref="WhenConnectedAsync"/>.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task WhenConnected(int count = 1, CancellationToken cancellation = default) =>
-        WhenConnectedAsync(count, cancellation);
 
     /// <summary>
     /// Waits for the initial sync: completes when this node has the log messages and latest keyed values that its peers

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
@@ -17,29 +16,6 @@ public sealed partial class Flood
 
     /// <inheritdoc cref="FloodFacadeState.LinkObserver"/>
     internal void ObserveLinks(Action observer) => _shared.LinkObserver += observer;
-
-    /// <summary>Subscribes callbacks to all subsequent events.</summary>
-    /// <param name="callbacks">The callbacks.</param>
-    /// <param name="replay">
-    /// Whether to first deliver the recent messages in memory. The task then completes after they have been delivered.
-    /// </param>
-    /// <returns>
-    /// The subscription. <c>DisposeAsync</c> waits for a running callback, and no callback starts after it completes.
-    /// To avoid a deadlock, it does not wait when called from that callback or from work that the callback started.
-    /// </returns>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<IAsyncDisposable> ListenAsync(FloodCallbacks callbacks, bool replay = false)
-    {
-        ArgumentNullException.ThrowIfNull(callbacks);
-        return AddListenerAndAwaitReplayAsync(new CallbackSink(callbacks), CallbackSink.Describe(callbacks, replay));
-    }
-
-    /// <summary>
-    /// Like <see cref="ListenAsync(FloodCallbacks, bool)"/>, but completes without waiting for the replay.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<IAsyncDisposable> Listen(FloodCallbacks callbacks, bool replay = false) =>
-        AddListener(new CallbackSink(callbacks), CallbackSink.Describe(callbacks, replay));
 
     /// <summary>
     /// Subscribes an actor to every <see cref="FloodEvent"/> until the actor stops or the subscription is disposed.
@@ -63,13 +39,6 @@ public sealed partial class Flood
     /// </exception>
     public Task<IAsyncDisposable> SubscribeAsync(IActorRef subscriber, bool replay = false, bool drops = true) =>
         AddListenerAndAwaitReplayAsync(new ActorSink(subscriber) { WantsDrops = drops }, Describe(subscriber, replay));
-
-    /// <summary>
-    /// Like <see cref="SubscribeAsync(IActorRef, bool, bool)"/>, but completes without waiting for the replay.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<IAsyncDisposable> Subscribe(IActorRef subscriber, bool replay = false, bool drops = true) =>
-        AddListener(new ActorSink(subscriber) { WantsDrops = drops }, Describe(subscriber, replay));
 
     /// <summary>
     /// Enumerates every subsequent <see cref="FloodEvent"/>. A reader that falls too far behind receives
@@ -103,37 +72,37 @@ public sealed partial class Flood
 
     internal ConcurrentDictionary<FloodSubscription, object?> HandlerSubscriptions => _shared.HandlerSubscriptions;
 
-    /// <summary>Enumerates a non-durable subscription; see <see cref="ChannelSink{T}"/>.</summary>
+    /// <summary>
+    /// Returns an enumerable that subscribes a new <see cref="ChannelSink{T}"/> for each enumeration. The first
+    /// enumeration starts at the current end of the log.
+    /// </summary>
     internal IAsyncEnumerable<T> ReadChannel<T>(
         SubscriptionDescription description, Func<FloodMessage, T>? decode, IMessageTypeFilter? types,
-        Action<FloodEvent>? onEvent, bool drops, CancellationToken cancellation) =>
-        Enumerate<T>(description, () =>
+        Action<FloodEvent>? onEvent, bool drops, CancellationToken cancellation)
+    {
+        return new SubscriptionEnumerable<T>(
+            start => ReadAsync(start, cancellation), CreateStartPoint(), Settings.OnLag == LagPolicy.Wait);
+
+        async IAsyncEnumerable<T> ReadAsync(
+            SubscriptionStartPoint? start, [EnumeratorCancellation] CancellationToken token)
         {
             var sink = new ChannelSink<T>(Settings.ListenerBatch, decode, onEvent)
             {
                 WantsDrops = drops, TypeFilter = types,
             };
-            return (sink, sink.ReadAsync(CancellationToken.None));
-        }, cancellation);
-
-    /// <summary>
-    /// Returns an enumerable that subscribes a new sink for each enumeration, and yields the items that the sink
-    /// produces. The first enumeration starts at the current end of the log.
-    /// </summary>
-    private SubscriptionEnumerable<T> Enumerate<T>(
-        SubscriptionDescription description,
-        Func<(SubscriberDeliverySink Sink, IAsyncEnumerable<T> Items)> createSink, CancellationToken cancellation)
-    {
-        return new(start => ReadAsync(start, cancellation), CreateStartPoint(), Settings.OnLag == LagPolicy.Wait);
-
-        async IAsyncEnumerable<T> ReadAsync(
-            SubscriptionStartPoint? start, [EnumeratorCancellation] CancellationToken token)
-        {
-            var (sink, items) = createSink();
             await using var subscription =
                 await AddListener(sink, description with { RequestedAt = start }).ConfigureAwait(false);
-            await foreach (var item in items.WithCancellation(token).ConfigureAwait(false)) yield return item;
+            await foreach (var item in sink.ReadAsync(token).ConfigureAwait(false)) yield return item;
         }
+    }
+
+    /// <summary>Returns a valid name of a durable subscription or a consumer group, and throws otherwise.</summary>
+    internal static string CheckName(string name)
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        if (name.Length > 256 || name.Any(char.IsControl))
+            throw new ArgumentException("A subscriber's name has at most 256 printable characters.", nameof(name));
+        return name;
     }
 
     internal static IActorRef RequireLocal(IActorRef subscriber)

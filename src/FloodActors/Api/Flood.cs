@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
@@ -158,11 +157,6 @@ public sealed partial class Flood : IExtension
     public Task<AppendResult> AppendAsync(
         FloodPayload payload, DurabilityLevel until, CancellationToken cancellation) =>
         AppendPayloadAsync(payload, new AppendOptions { Until = until }, cancellation);
-
-    /// <summary>Appends a message without waiting (fire and forget).</summary>
-    /// <returns>Null if the message was queued; otherwise the rejection.</returns>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public FloodRejection? Append(FloodPayload payload) => Submit(Prepare(payload, default));
 
     /// <summary>
     /// Returns a snapshot of the recent messages in memory, at most <c>flood.capacity</c>. Each is keyed by the local

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -46,22 +45,6 @@ public sealed class FloodExtension : IExtension
 
     /// <summary>Returns the library's <c>reference.conf</c>, which documents every setting.</summary>
     public static Config DefaultConfig() => LibraryDefaults.Copy();
-
-    /// <summary>
-    /// Makes a flood leave in the given phase of <see cref="CoordinatedShutdown"/>. This method is for adapters that
-    /// must keep working while the rest of the actor system stops.
-    /// </summary>
-    /// <param name="flood">A flood of this actor system.</param>
-    /// <param name="phase">The name of the phase.</param>
-    /// <param name="beforeLeave">Publishes the adapter's last messages. The flood leaves when it has completed.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public void DeferLeave(Flood flood, string phase, Func<Task> beforeLeave)
-    {
-        ArgumentNullException.ThrowIfNull(flood);
-        ArgumentException.ThrowIfNullOrEmpty(phase);
-        ArgumentNullException.ThrowIfNull(beforeLeave);
-        _leaveTask.Defer(flood, phase, beforeLeave);
-    }
 
     /// <inheritdoc cref="ShutdownLeaveTask.FinalFlushes"/>
     internal void SetFinalFlush(Flood flood, Func<Task> flush) => _leaveTask.FinalFlushes[flood] = flush;

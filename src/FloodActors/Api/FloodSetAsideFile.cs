@@ -7,9 +7,9 @@ namespace FloodActors;
 /// <summary>
 /// Gives external tools access to the dead-letter queues in a node's store file (<c>flood.store.path</c>). A running
 /// node picks up retry and discard requests within a few seconds. In the node's own process, use
-/// <see cref="Flood.SetAsideAsync"/>. Requires the FloodActors.Store package.
+/// <see cref="NodeStore.DeadLetters"/>. Requires the FloodActors.Store package.
 /// </summary>
-public sealed class FloodSetAsideFile : IDisposable
+internal sealed class FloodSetAsideFile : IDisposable
 {
     private readonly IMessageStore _store;
 

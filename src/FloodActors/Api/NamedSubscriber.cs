@@ -13,7 +13,7 @@ namespace FloodActors;
 /// <param name="LastSeen">When the offset last changed, by this node's clock.</param>
 public sealed record NamedSubscriber(string Name, string? Topic, bool IsPresent, long Behind, DateTimeOffset LastSeen)
 {
-    /// <summary>The number of messages in the dead-letter queue. See <see cref="Flood.SetAsideAsync"/>.</summary>
+    /// <summary>The number of messages in the dead-letter queue. See <see cref="NodeStore.DeadLetters"/>.</summary>
     public int SetAside { get; init; }
 
     /// <summary>

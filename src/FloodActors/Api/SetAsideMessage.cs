@@ -7,7 +7,7 @@ namespace FloodActors;
 /// <param name="Reason">The reason for the failure.</param>
 /// <param name="Attempts">The number of delivery attempts; 0 if the message was undecodable.</param>
 /// <param name="Since">When the message was dead-lettered, by this node's clock.</param>
-public sealed record SetAsideMessage(FloodMessage Message, string Reason, int Attempts, DateTimeOffset Since)
+internal sealed record SetAsideMessage(FloodMessage Message, string Reason, int Attempts, DateTimeOffset Since)
 {
     /// <inheritdoc cref="DeadLetteredMessage.ExceptionDetails"/>
     public string? ExceptionDetails { get; init; }

@@ -20,7 +20,6 @@ internal sealed class ShutdownLeaveTask
     private readonly EscapingLogger _log;
     private readonly CoordinatedShutdown _shutdown;
     private readonly string _phase;
-    private readonly ConcurrentBag<Flood> _deferred = new();
     private volatile bool _hasBegun;
 
     public ShutdownLeaveTask(ExtendedActorSystem system, Func<Flood[]> floods)
@@ -48,7 +47,7 @@ internal sealed class ShutdownLeaveTask
             });
 
         Task ForEachFlood(Func<Flood, string, Task> step, string phase) =>
-            Task.WhenAll(floods().Except(_deferred).Select(flood => step(flood, phase)));
+            Task.WhenAll(floods().Select(flood => step(flood, phase)));
     }
 
     /// <summary>True once the floods have been told to leave. The task does not see floods that start later.</summary>
@@ -57,29 +56,16 @@ internal sealed class ShutdownLeaveTask
     /// <summary>Publishes the messages that an adapter still buffers. It runs just before its flood leaves.</summary>
     public ConcurrentDictionary<Flood, Func<Task>> FinalFlushes { get; } = new();
 
-    /// <inheritdoc cref="FloodExtension.DeferLeave"/>
-    public void Defer(Flood flood, string phase, Func<Task> beforeLeave)
-    {
-        AddTask(phase, async () =>
-        {
-            await beforeLeave().ConfigureAwait(false);
-            await LeaveAsync(flood, phase).ConfigureAwait(false);
-        });
-        _deferred.Add(flood);
-        WarnIfPhaseTooShort(flood.Name, flood.Settings.LeaveTimeout, phase);
-    }
-
     /// <summary>Warns if the shutdown phase would time out before the flood's <c>leave-timeout</c>.</summary>
-    public void WarnIfPhaseTooShort(string flood, TimeSpan leaveTimeout, string? phase = null)
+    public void WarnIfPhaseTooShort(string flood, TimeSpan leaveTimeout)
     {
-        var limit = _shutdown.Timeout(phase ??= _phase);
+        var limit = _shutdown.Timeout(_phase);
         if (limit >= leaveTimeout) return;
         _log.Warning(
             "Flood '{Flood}': flood.leave-timeout is {LeaveTimeout}, but Akka ends the phase in which the flood leaves "
             + "after {PhaseTimeout}. Set akka.coordinated-shutdown.phases.{Phase}.timeout to more than {Minimum} when "
-            + "the actor system is created{Alternative}",
-            flood, leaveTimeout, limit, phase, leaveTimeout,
-            phase == _phase ? ", or create it with FloodExtension.DefaultConfig() as a fallback" : "");
+            + "the actor system is created, or create it with FloodExtension.DefaultConfig() as a fallback",
+            flood, leaveTimeout, limit, _phase, leaveTimeout);
     }
 
     /// <summary>

@@ -380,7 +380,8 @@ internal sealed class PresenceService
             else if (_checkTopologyAt is { } checkAt) Schedule(checkAt - now);
             List<Task> appends = _database.NextAdvertisement(now) is { } record ? [AppendAsync(record)] : [];
             if (_database.DueAt is { } due) Schedule(Math.Max(1, due - now));
-            appends.AddRange(_database.FindExpired(now).Select(NodeAdvertisement.KeyOf).Select(_topic.RemoveAsync));
+            appends.AddRange(_database.FindExpired(now).Select(
+                gone => _topic.RemoveAsync(NodeAdvertisement.KeyOf(gone))));
             return Task.WhenAll(appends);
         }
     }

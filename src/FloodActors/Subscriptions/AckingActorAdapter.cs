@@ -21,12 +21,11 @@ internal static class AckingActorAdapter
     /// <param name="actor">The actor.</param>
     /// <param name="message">Creates the message, given a token that fires if the call ends without a reply.</param>
     /// <param name="timeout">The time limit for the reply.</param>
-    /// <param name="timeoutName">The name of the option that sets the limit, for the error message.</param>
     /// <param name="cancellation">Ends the wait.</param>
     /// <param name="onSuspectedError">See <see cref="ActorMessageProcessingObserver"/>.</param>
     public static async Task AskAsync(
-        IActorRef actor, Func<CancellationToken, object> message, TimeSpan timeout, string timeoutName,
-        CancellationToken cancellation, Action<Exception>? onSuspectedError = null)
+        IActorRef actor, Func<CancellationToken, object> message, TimeSpan timeout, CancellationToken cancellation,
+        Action<Exception>? onSuspectedError = null)
     {
         var stopping = HandlerCall.Current?.Stopping; // null in a consumer group
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
@@ -53,7 +52,7 @@ internal static class AckingActorAdapter
             Unresponsive.TryAdd(actor, null);
             throw new TimeoutException(
                 $"{actor.Path} did not answer within {timeout}. An actor must reply to each message. Raise "
-                + $"{timeoutName} if it needs longer.");
+                + "HandlerTimeout if it needs longer.");
         }
         finally
         {

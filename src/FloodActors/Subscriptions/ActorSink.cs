@@ -1,13 +1,12 @@
 using Akka.Actor;
 using Akka.Event;
 using FloodActors.Actors;
-using FloodActors.Storage;
 
 namespace FloodActors.Subscriptions;
 
 /// <summary>
-/// Sends events to an actor, one batch at a time, so that its mailbox stays small. <see cref="SubscriberMailbox"/>
-/// detects when a batch has been processed, so the actor needs no code to acknowledge it.
+/// Sends a non-durable subscription's events to an actor, one batch at a time, so that its mailbox stays small.
+/// <see cref="SubscriberMailbox"/> detects when a batch has been processed, so the actor does not acknowledge it.
 /// </summary>
 /// <param name="subscriber">The actor.</param>
 /// <param name="decode">Decodes a topic's message; null to send messages as events.</param>
@@ -20,7 +19,6 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     /// <summary>The pause before a loss notice is sent again to a mailbox that has refused it.</summary>
     private static readonly TimeSpan NoticeRetryDelay = TimeSpan.FromMilliseconds(100);
 
-    private readonly HashSet<MessageId> _deadLettered = []; // of this batch
     private readonly IActorRef _actor = Flood.RequireLocal(subscriber);
     private Func<FloodMessage, object>? _decode = decode;
     private SubscriberMailbox _mailbox = null!;
@@ -34,8 +32,6 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     private volatile bool _hidesBacklog;
 
     public override IActorRef? Watched => _actor;
-
-    public override bool SkipsUnreadableWhenFull => true;
 
     /// <summary>The value of <c>flood.listener.batch</c>.</summary>
     public int MaxBatchSize { get; set; }
@@ -61,8 +57,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         AppendCallerClassifier.Begin(_actor);
         (_mailbox, _log) = (new SubscriberMailbox(_actor), log);
         _losses = new MailboxLossDetector(_actor, ((ActorRefWithCell)node).Underlying.System);
-        // A durable subscription commits its offset with each batch, so its routees must not run ahead.
-        if (Name is null && SubscriberMailbox.ForwardsToChildren(_actor))
+        if (SubscriberMailbox.ForwardsToChildren(_actor))
         {
             _forwarded = new ForwardedBacklog(_mailbox, ReportLossesAsync);
             node.Tell(new FloodCommand.Call((owner, _) => _maxLag = owner.State.Shared.MaxLag), ActorRefs.NoSender);
@@ -91,7 +86,6 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
 
     public override void OnEvent(FloodEvent @event)
     {
-        if (@event is MessageUndecodable(var message, var reason)) DeadLetterIfDurable(message, reason);
         if (Filter is null) SendIfRoutable(@event, NodeActor);
         else Filter.OnEvent(@event, notice => SendIfRoutable(notice, ActorRefs.NoSender));
     }
@@ -132,14 +126,6 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         HiddenBacklogWarning.Write(((ActorRefWithCell)NodeActor).Underlying.System, _log, _actor, mailbox.ActorType);
     }
 
-    /// <summary>Makes a durable subscription deliver the message again when it next starts.</summary>
-    private void DeadLetterIfDurable(FloodMessage message, string reason)
-    {
-        if (Name is not null && _deadLettered.Add(message.Id))
-            Batch.DeadLetterUpdates.Enqueue(
-                new DeadLetterUpdate(message, DeadLetterCause.Unreadable, reason, Attempts: 0));
-    }
-
     private async Task AckWhenProcessedAsync()
     {
         if (SubscriberMailbox.ForwardsToChildren(_actor)) await WhenWorkersAreReadyAsync().ConfigureAwait(false);
@@ -150,12 +136,9 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         {
             if (notice.Message is not { } handled) continue;
             _processedMessages++;
-            if (!notice.WasDeadLettered) Batch.Handled = Math.Max(Batch.Handled, handled.Position + 1);
-            else if (!_deadLettered.Contains(handled.Id))
-                Batch.DeadLetterUpdates.Enqueue(new DeadLetterUpdate(handled, DeadLetterCause.None, "", 1));
+            Batch.Handled = Math.Max(Batch.Handled, handled.Position + 1);
         }
         HandledMessages = _sentMessages - Volatile.Read(ref _refusedMessages);
-        _deadLettered.Clear();
         SignalDemand();
     }
 
@@ -197,7 +180,6 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
             if (lost.Source is not { } source) continue;
             Interlocked.Increment(ref _refusedMessages);
             CountFailure(source);
-            DeadLetterIfDurable(source, "The actor's mailbox was full, or its child had stopped.");
         }
         if (unreported > 0) await Task.Delay(NoticeRetryDelay).ConfigureAwait(false);
         if (refused + unreported > 0) ReportOverflow(refused, unreported);

@@ -7,40 +7,40 @@ namespace FloodActors.Subscriptions;
 /// Calls the handler of a durable subscription, one message at a time. Each message is retried until it succeeds or
 /// moves to the dead-letter queue, as <see cref="HandlerRetryState"/> decides, so no message is skipped.
 /// </summary>
-internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptions options) : SubscriberDeliverySink
+internal sealed class DurableHandlerSink : SubscriberDeliverySink
 {
     private const int TestClockPollMs = 20;
 
     /// <summary>A thousand years, which keeps every due time within the calendar.</summary>
     private const long MaxDelayMs = 365_000 * TimeSpan.MillisecondsPerDay;
 
-    private readonly HandlerRetryState _retry = new(options.Attempts, BackoffOf(options), options.RetriesDeadLetters);
+    private readonly HandlerRetryState _retry;
+    private HandlerInvoker _invoker;
     private volatile RequestedDelay? _delay; // null once the wait has ended
     private volatile TaskCompletionSource? _backoffSkipped;
     private bool _isCopied; // the store has been asked to copy the current message
 
-    public override bool CommitsManually => options.SetsPlace;
+    public DurableHandlerSink(HandlerInvoker invoker, SubscriptionFilter filter)
+    {
+        (_invoker, Filter) = (invoker, filter);
+        _retry = new(Options.MaxAttempts, BackoffOf(Options), Options.RetryDeadLettersAfterSuccess);
+    }
 
-    public override bool SkipsUnreadableWhenFull => options.SkipsUnreadableWhenFull;
-
-    /// <summary>True if the subscription's attempt counts and retry delays must survive a restart.</summary>
-    public bool NeedsJournal => options.Attempts is not null || options.Backoff is not null;
-
-    /// <summary>Opens the on-disk attempt counter for a message. Null without <see cref="NeedsJournal"/>.</summary>
-    public Func<FloodMessage, bool, DeliveryAttemptJournal.MessageAttemptCounter>? Journal { get; set; }
+    /// <summary>Opens the on-disk attempt counter for a message. Set before delivery starts.</summary>
+    public Func<FloodMessage, bool, DeliveryAttemptJournal.MessageAttemptCounter> Journal { get; set; } = null!;
 
     /// <summary>Counts a call that postponed its message.</summary>
     public Action? OnPostponed { get; set; }
 
-    public override IActorRef? Watched => invoker.Source as IActorRef;
+    public override IActorRef? Watched => _invoker.Source as IActorRef;
 
-    public override object Handler => invoker.Source;
+    public override object Handler => _invoker.Source;
 
-    private (HandlerInvoker, SubscriberOptions) Arguments => (invoker, options);
+    private SubscriptionOptions Options => Filter!.Options;
 
     /// <summary>Whether delivery waits for a requested delay that outlasts the given time. Thread-safe.</summary>
     public bool IsPostponedBeyond(TimeSpan time) => _delay is { } delay && delay.DueAt - DateTime.UtcNow > time
-        && !(invoker.TestClock?.GetUtcNow() >= delay.DueByTestClock);
+        && !(_invoker.TestClock?.GetUtcNow() >= delay.DueByTestClock);
 
     /// <summary>Ends the current backoff, if there is one. Thread-safe.</summary>
     public void SkipBackoff() => _backoffSkipped?.TrySetResult();
@@ -48,11 +48,11 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
     public override void TransferTo(SubscriberDeliverySink owner)
     {
         base.TransferTo(owner);
-        (invoker, options) = ((DurableHandlerSink)owner).Arguments;
-        _retry.SetPolicy(options.Attempts, BackoffOf(options), options.RetriesDeadLetters);
+        _invoker = ((DurableHandlerSink)owner)._invoker;
+        _retry.SetPolicy(Options.MaxAttempts, BackoffOf(Options), Options.RetryDeadLettersAfterSuccess);
     }
 
-    public override void OnEvent(FloodEvent @event) => options.OnEvent?.Invoke(@event);
+    public override void OnEvent(FloodEvent @event) => Filter!.OnEvent(@event);
 
     // A filtered message must not reach the retry logic, which would count it as a success and conclude that a failing
     // handler has recovered.
@@ -70,7 +70,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
         while (_retry.Next is { } message)
         {
             BeginCall();
-            if (Journal is not null && !ReferenceEquals(entry?.Message, message))
+            if (!ReferenceEquals(entry?.Message, message))
             {
                 entry?.Remove();
                 entry = Journal(message, _retry.IsRedelivery);
@@ -91,12 +91,12 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
             }
             if (await StopsBeforeNextCallAsync().ConfigureAwait(false)) break;
             _delay = null;
-            if (options.Attempts is not null) entry?.RecordStart(_retry.Attempts + 1);
+            if (Options.MaxAttempts is not null) entry.RecordStart(_retry.Attempts + 1);
             // Read a test's clock before the call, because the test may advance it as soon as the handler has run.
-            var testTime = invoker.TestClock?.GetUtcNow();
+            var testTime = _invoker.TestClock?.GetUtcNow();
             try
             {
-                await invoker.InvokeAsync(WithDecodedObject(message), _retry.Attempts + 1).ConfigureAwait(false);
+                await _invoker.InvokeAsync(WithDecodedObject(message), _retry.Attempts + 1).ConfigureAwait(false);
                 _retry.Succeeded(batch);
                 HandledMessages++;
             }
@@ -108,7 +108,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
             catch (RetryAfterException e) when (!e.CountsAsAttempt)
             {
                 _retry.Postponed(batch, FailureText.Of(e), ToMilliseconds(e.Delay));
-                entry?.RecordFailure(_retry.Attempts, _retry.WaitMs);
+                entry.RecordFailure(_retry.Attempts, _retry.WaitMs);
                 OnDelayRequested(message, e.Delay, testTime);
                 OnPostponed?.Invoke();
             }
@@ -122,14 +122,14 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
             {
                 // End the subscription, so that a cancelled handler call is not retried. Nothing else stops delivery
                 // when the node ends without a graceful shutdown.
-                if (invoker.IsAborted) _ = Close();
+                if (_invoker.IsAborted) _ = Close();
                 // Before counting a cancellation as a failed attempt, wait to see whether the subscription stops. An
                 // application that is shutting down often cancels its handlers just before it unsubscribes.
                 var isCancelled = e is OperationCanceledException;
                 if (await StopsDuringBackoffAsync(isCancelled ? _retry.NextWaitMs : 0).ConfigureAwait(false)) break;
                 long? retryAfterMs = e is RetryAfterException retry ? ToMilliseconds(retry.Delay) : null;
                 var isDeadLettered = _retry.Failed(batch, e.Message ?? "", hasWaited: isCancelled, retryAfterMs, e);
-                if (!isDeadLettered) entry?.RecordFailure(_retry.Attempts, _retry.WaitMs);
+                if (!isDeadLettered) entry.RecordFailure(_retry.Attempts, _retry.WaitMs);
                 if (!isDeadLettered && e is RetryAfterException requested)
                     OnDelayRequested(message, requested.Delay, testTime);
                 OnFailed(e, message, isDeadLettered);
@@ -140,8 +140,8 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
         else entry?.Remove();
     }
 
-    private static Func<int, long>? BackoffOf(SubscriberOptions options) =>
-        options.Backoff is { } backoff ? failures => ToMilliseconds(backoff.DelayAfter(failures)) : null;
+    private static Func<int, long> BackoffOf(SubscriptionOptions options) =>
+        failures => ToMilliseconds(options.Backoff.DelayAfter(failures));
 
     private static long ToMilliseconds(TimeSpan delay) => (long)Math.Min(delay.TotalMilliseconds, MaxDelayMs);
 

@@ -33,11 +33,6 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
     /// <summary>The time limit of one call, or null.</summary>
     public TimeSpan? Timeout { get; init; }
 
-    /// <summary>
-    /// True if the handler is given the token. The handlers of superseded members are not, so they are never abandoned.
-    /// </summary>
-    public bool IsCancellable { get; init; }
-
     public object Source => source;
 
     /// <inheritdoc cref="Flood.TestClock"/>
@@ -76,7 +71,7 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
         try
         {
             var call = handler(message, attempt, token);
-            if (!call.IsCompleted && IsCancellable) await WaitAsync(call, token).ConfigureAwait(false);
+            if (!call.IsCompleted) await WaitAsync(call, token).ConfigureAwait(false);
             await call.ConfigureAwait(false);
         }
         catch (OperationCanceledException e) when (token.IsCancellationRequested && !_isAborted)
@@ -88,7 +83,7 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
         }
         finally
         {
-            if (IsCancellable) ResetToken();
+            ResetToken();
         }
     }
 

@@ -47,7 +47,7 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
     /// <summary>Whether the subscriber is also notified of messages that are evicted from memory.</summary>
     public virtual bool WantsDrops { get; init; }
 
-    /// <summary>Applies the subscription's <see cref="SubscriptionOptions"/>; null for a superseded member.</summary>
+    /// <summary>Applies the subscription's <see cref="SubscriptionOptions"/>; null if it has none.</summary>
     public SubscriptionFilter? Filter { get; set; }
 
     /// <summary>Recognises the messages of sibling types; null for a subscriber without a type.</summary>
@@ -72,12 +72,6 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
     public virtual bool MayHaveUnfinishedMessages => false;
 
     public virtual (long Position, long KeyChange)? UnfinishedFrom => null;
-
-    /// <summary>True if the subscriber commits its offset manually.</summary>
-    public virtual bool CommitsManually => false;
-
-    /// <inheritdoc cref="Subscriber.SkipsUnreadableWhenFull"/>
-    public virtual bool SkipsUnreadableWhenFull => false;
 
     /// <summary>
     /// Completes with true when the messages before <see cref="Subscriber.ReplayEnd"/> have been delivered, or with

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using FloodActors.Actors;
 using FloodActors.Log;
 using FloodActors.Subscriptions;
@@ -12,34 +11,16 @@ public sealed partial class FloodTopic<T>
     private TopicMessageDecoder<T> MapReader =>
         field ??= new(Codec, flood: Flood) { Fallback = Fallback, HasOneType = true };
 
-    /// <summary>
-    /// Returns a live dictionary of the latest value of each key. Waits for the initial sync
-    /// (<see cref="Flood.WhenCaughtUpAsync"/>), so the dictionary is complete when it is returned.
-    /// </summary>
-    /// <param name="onUndecodable">
-    /// Called for each undecodable value, whose key is omitted from the map. If null, such values are logged.
-    /// </param>
-    /// <param name="cancellation">Cancels the wait.</param>
-    /// <returns>The map. Dispose it to stop the updates.</returns>
-    /// <exception cref="ObjectDisposedException">
-    /// The node has ended, or began to leave before its initial sync was complete.
-    /// </exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<FloodMap<T>> LatestMapAsync(
-        Action<MessageUndecodable>? onUndecodable = null, CancellationToken cancellation = default) =>
-        OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, MapReader, onUndecodable), cancellation);
-
     /// <summary>Opens a map whose reads reflect every value that this node has accepted.</summary>
     internal Task<FloodMap<T>> OpenUpToDateMapAsync()
     {
         ThrowIfPattern("open a map on");
-        return OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, MapReader, null) { Unapplied = new() }, default);
+        return OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, MapReader) { Unapplied = new() }, default);
     }
 
     /// <summary>Returns the latest value of a key on this node, or null if the key has no value.</summary>
     /// <exception cref="UndecodablePayloadException">The value cannot be decoded.</exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public async Task<TopicMessage<T>?> LatestAsync(string key)
+    internal async Task<TopicMessage<T>?> FindLatestAsync(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
         var message = await Flood.Invoke(node => node.State.Keys.LatestOf(Name, key)).ConfigureAwait(false);
@@ -48,36 +29,17 @@ public sealed partial class FloodTopic<T>
             ? read : throw new UndecodablePayloadException(undecodable.Reason);
     }
 
-    /// <summary>
-    /// Returns the latest value of each key on this node, in order of arrival. Undecodable values are skipped and
-    /// logged.
-    /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<IReadOnlyList<TopicMessage<T>>> LatestAsync() =>
-        LatestAsync((MessageUndecodable undecodable) => UndecodableValueLog.Log(Flood, undecodable));
-
-    /// <summary>The latest value of each key on this node, in the order of their arrival.</summary>
-    /// <param name="onUndecodable">Called for each value that cannot be read; the others are returned.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public async Task<IReadOnlyList<TopicMessage<T>>> LatestAsync(Action<MessageUndecodable> onUndecodable)
+    /// <summary>Returns the latest decodable value of each key on this node, in order of arrival.</summary>
+    internal async Task<IReadOnlyList<TopicMessage<T>>> ListLatestAsync()
     {
-        ArgumentNullException.ThrowIfNull(onUndecodable);
         var values = new List<TopicMessage<T>>();
         foreach (var message in await Flood.Invoke(node => node.State.Keys.Latest(Name)).ConfigureAwait(false))
         {
-            var decision = MapReader.Decide(message);
-            if (decision.PassesOver) continue;
-            if (MapReader.TryRead(message, decision, out var read, out var undecodable)) values.Add(read);
-            else onUndecodable(undecodable);
+            if (MapReader.Decide(message) is { PassesOver: false } decision
+                && MapReader.TryRead(message, decision, out var read, out _)) values.Add(read);
         }
         return values;
     }
-
-    /// <summary>Returns the latest decodable value of each key on this node, in order of arrival.</summary>
-    internal Task<IReadOnlyList<TopicMessage<T>>> ListLatestAsync() => LatestAsync((MessageUndecodable _) => { });
-
-    /// <summary>Returns the latest value of a key on this node, or null if the key has no value.</summary>
-    internal Task<TopicMessage<T>?> FindLatestAsync(string key) => LatestAsync(key);
 
     /// <summary>
     /// Expires a value that has a TTL (<see cref="AppendOptions.Lifetime"/>) early, which removes its key on every

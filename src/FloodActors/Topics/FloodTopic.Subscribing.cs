@@ -55,8 +55,7 @@ public sealed partial class FloodTopic<T>
     /// </param>
     /// <exception cref="ArgumentException">The actor is in another system.</exception>
     public Task<IAsyncDisposable> SubscribeAsync(IActorRef subscriber, bool replay = false) =>
-        Flood.AddListenerAndAwaitReplayAsync(
-            SinkOf(subscriber, _strictReader), Flood.Describe(subscriber, replay, Name));
+        Flood.AddListenerAndAwaitReplayAsync(SinkOf(subscriber), Flood.Describe(subscriber, replay, Name));
 
     /// <summary>
     /// Sends the topic's messages to an actor until the actor stops or the subscription is disposed. The actor receives
@@ -84,7 +83,7 @@ public sealed partial class FloodTopic<T>
         ArgumentNullException.ThrowIfNull(options);
         var filter = FilterOf(options, subscriber);
         if (options.DurableName is null)
-            return StartAsync(SinkOf(subscriber, _strictReader, filter), invoker: null, cancellation);
+            return StartAsync(SinkOf(subscriber, filter), invoker: null, cancellation);
         ShardDropDetector.WarnOfDefaultTimeout(Flood.Log, subscriber, options.HandlerTimeout?.TotalMilliseconds);
         // The adapter applies the timeout, which starts when the actor begins to process the message.
         var invoker = InvokerOf(AskAsync, source: subscriber, timeout: null);
@@ -92,7 +91,7 @@ public sealed partial class FloodTopic<T>
 
         Task AskAsync(MessageContext<T> context) => AckingActorAdapter.AskAsync(
             subscriber, token => context with { Cancellation = token },
-            options.HandlerTimeout ?? Timeout.InfiniteTimeSpan, nameof(options.HandlerTimeout), context.Cancellation);
+            options.HandlerTimeout ?? Timeout.InfiniteTimeSpan, context.Cancellation);
     }
 
     /// <summary>
@@ -146,7 +145,7 @@ public sealed partial class FloodTopic<T>
     public Task<FloodMap<T>> MapAsync(CancellationToken cancellation = default)
     {
         ThrowIfPattern("open a map on");
-        return LatestMapAsync(onUndecodable: null, cancellation);
+        return OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, MapReader), cancellation);
     }
 
     /// <summary>
@@ -186,31 +185,21 @@ public sealed partial class FloodTopic<T>
 
     private HandlerInvoker InvokerOf(Func<MessageContext<T>, Task> handler, object source, TimeSpan? timeout)
     {
-        return new HandlerInvoker(Flood, HandleAsync, source) { Timeout = timeout, IsCancellable = true };
+        return new HandlerInvoker(Flood, HandleAsync, source) { Timeout = timeout };
 
         Task HandleAsync(FloodMessage message, int attempt, CancellationToken token) => handler(
             new MessageContext<T>(_reader.Decode(message), message) { Attempt = attempt, Cancellation = token });
     }
 
-    private SubscriberDeliverySink SinkOf(HandlerInvoker invoker, SubscriptionFilter filter)
-    {
-        var options = filter.Options;
-        if (options.DurableName is null)
-            return new HandlerSink(invoker, filter.OnEvent) { Filter = filter, TypeFilter = _reader };
-        var retries = new SubscriberOptions
-        {
-            Attempts = options.MaxAttempts, Backoff = options.Backoff,
-            RetriesDeadLetters = options.RetryDeadLettersAfterSuccess, OnEvent = filter.OnEvent,
-        };
-        return new DurableHandlerSink(invoker, retries)
-        {
-            Filter = filter, TypeFilter = _reader, MessageType = typeof(MessageContext<T>),
-        };
-    }
+    private SubscriberDeliverySink SinkOf(HandlerInvoker invoker, SubscriptionFilter filter) =>
+        filter.Options.DurableName is null
+            ? new HandlerSink(invoker, filter.OnEvent) { Filter = filter, TypeFilter = _reader }
+            : new DurableHandlerSink(invoker, filter) { TypeFilter = _reader, MessageType = typeof(MessageContext<T>) };
 
-    private static ActorSink SinkOf(
-        IActorRef actor, TopicMessageDecoder<T> reader, SubscriptionFilter? filter = null) =>
-        new(actor, reader.Read) { Filter = filter, TypeFilter = reader, MessageType = typeof(TopicMessage<T>) };
+    private ActorSink SinkOf(IActorRef actor, SubscriptionFilter? filter = null) => new(actor, _strictReader.Read)
+    {
+        Filter = filter, TypeFilter = _strictReader, MessageType = typeof(TopicMessage<T>),
+    };
 
     private async Task<FloodSubscription> StartAsync(
         SubscriberDeliverySink sink, HandlerInvoker? invoker, CancellationToken cancellation)

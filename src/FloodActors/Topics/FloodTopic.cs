@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Runtime.CompilerServices;
 using FloodActors.Actors;
 using FloodActors.Topics;
@@ -86,7 +85,7 @@ public sealed partial class FloodTopic<T>
     public Task<AppendResult> AppendAsync(T value, CancellationToken cancellation) =>
         AppendAsync(value, default(AppendOptions), cancellation);
 
-    /// <summary>Appends a value with options: a key, a TTL, headers, a durability level, or no deduplication.</summary>
+    /// <summary>Appends a value with headers, a durability level, or explicit deduplication.</summary>
     /// <inheritdoc cref="AppendAsync(T, string?)"/>
     /// <param name="value">The value.</param>
     /// <param name="options">The append options.</param>
@@ -99,13 +98,8 @@ public sealed partial class FloodTopic<T>
                 options.Key ?? throw new ArgumentException("Lifetime requires a Key.", nameof(options)),
                 lifetime)
             : SubjectOf(options.Key);
-        if (options.Idempotent
-            && (options.MayRepeat || options.Key is not null || Flood.Settings.MessageId != MessageIdMode.Content))
-        {
-            throw new ArgumentException(
-                "An idempotent append needs flood.message-id = content, and can have neither Key nor MayRepeat.",
-                nameof(options));
-        }
+        if (options.Idempotent && Flood.Settings.MessageId != MessageIdMode.Content)
+            throw new ArgumentException("An idempotent append needs flood.message-id = content.", nameof(options));
         if (cancellation.IsCancellationRequested) return Task.FromCanceled<AppendResult>(cancellation);
         if (_mayRepeat && !options.Idempotent) options = options with { MayRepeat = true };
         return Flood.AppendAsync(Prepare(value, subject, options), cancellation);
@@ -120,33 +114,20 @@ public sealed partial class FloodTopic<T>
     public Task<AppendResult> AppendAsync(T value, DurabilityLevel until, string? key = null) =>
         AppendAsync(value, new AppendOptions { Key = key, Until = until });
 
-    /// <summary>Appends a value without waiting (fire and forget).</summary>
-    /// <inheritdoc cref="AppendAsync(T, string?)"/>
-    /// <returns>Null if the message was queued; otherwise the rejection.</returns>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public FloodRejection? Append(T value, string? key = null) =>
-        Flood.Submit(Prepare(value, SubjectOf(key), new AppendOptions { MayRepeat = _mayRepeat }));
-
     /// <summary>
     /// Appends a tombstone that removes a key on every node. Subscribers receive the tombstone like a value; see
     /// <see cref="TopicMessage{T}.IsRemoval"/>.
     /// </summary>
     /// <param name="key">The key. It is not an error if the key has no value.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<AppendResult> RemoveAsync(string key) => RemoveWithHeadersAsync(key, null);
-
-    internal Task<AppendResult> RemoveWithHeadersAsync(string key, IReadOnlyDictionary<string, string>? headers) =>
+    /// <param name="headers">The tombstone's headers, or null.</param>
+    internal Task<AppendResult> RemoveAsync(string key, IReadOnlyDictionary<string, string>? headers = null) =>
         Flood.AppendPayloadAsync(TopicValueEncoder.Removal(_subject, key), new AppendOptions { Headers = headers });
 
     /// <summary>
     /// Returns a view of this topic whose appends bypass deduplication, so that each creates a new message. See
     /// <see cref="AppendOptions.MayRepeat"/>.
     /// </summary>
-    /// <example><code>
-    /// var orders = flood.Topic&lt;Order&gt;("orders").MayRepeat();
-    /// </code></example>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public FloodTopic<T> MayRepeat() => new(Flood, Name, Codec, mayRepeat: true, Fallback);
+    internal FloodTopic<T> MayRepeat() => new(Flood, Name, Codec, mayRepeat: true, Fallback);
 
     private TopicCodecAndKey SubjectOf(string? key) => key is null ? _subject : _subject.WithKey(key, removes: false);
 

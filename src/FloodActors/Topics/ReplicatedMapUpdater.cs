@@ -12,8 +12,7 @@ namespace FloodActors.Topics;
 /// Keeps a <see cref="FloodMap{T}"/> up to date: loads a snapshot of the topic's keys and then applies each update.
 /// <see cref="KeyDictionarySynchronizer"/> discards updates that the snapshot already contains.
 /// </summary>
-internal sealed class ReplicatedMapUpdater<T>(
-    Flood flood, string topic, TopicMessageDecoder<T> reader, Action<MessageUndecodable>? onUndecodable)
+internal sealed class ReplicatedMapUpdater<T>(Flood flood, string topic, TopicMessageDecoder<T> reader)
     : SubscriberDeliverySink, IOpenMap
 {
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -160,11 +159,9 @@ internal sealed class ReplicatedMapUpdater<T>(
     private void OnUndecodable(string key, MessageUndecodable undecodable)
     {
         CountFailure(undecodable.Message);
-        // Without a callback, the application cannot tell a removal from a mistyped value, so keep the last good one.
-        if (onUndecodable is null) UndecodableValueLog.Log(flood, undecodable, Values.ContainsKey(key));
-        else Remove(key);
+        // The application cannot tell a removal from a mistyped value, so keep the last good one.
+        UndecodableValueLog.Log(flood, undecodable, Values.ContainsKey(key));
         _undecodable[key] = undecodable.Reason;
-        onUndecodable?.Invoke(undecodable);
     }
 
     private void Set(string key, T value)

@@ -14,10 +14,10 @@ public sealed record TopicMessage<T>(T Value, FloodMessage Message) : IDelivery,
 
     /// <summary>
     /// The decoded value. A tombstone has none, so check <see cref="IsRemoval"/> first. In a message that
-    /// <c>SubscribeAsync</c> sends to an actor, or that <c>ListenAsync</c> passes to a callback without a durable name,
-    /// reading the value of a tombstone throws. Everywhere else it returns the type's default.
+    /// <c>SubscribeAsync</c> sends to an actor, reading the value of a tombstone throws. In a loop, it returns the
+    /// type's default.
     /// </summary>
-    /// <exception cref="InvalidOperationException">The key was removed, in the two cases above.</exception>
+    /// <exception cref="InvalidOperationException">An actor reads the value of a tombstone.</exception>
     public T Value
     {
         get => !HasNoValue ? _value : throw new InvalidOperationException(

@@ -10,7 +10,7 @@ internal static class UndecodableValueLog
     /// <param name="flood">The node.</param>
     /// <param name="undecodable">The value and the reason.</param>
     /// <param name="keepsPrevious">True if a map goes on showing the key's previous value.</param>
-    public static void Log(Flood flood, MessageUndecodable undecodable, bool keepsPrevious = false)
+    public static void Log(Flood flood, MessageUndecodable undecodable, bool keepsPrevious)
     {
         var message = undecodable.Message;
         var logged = flood.StateOf<LoggedValues>();

@@ -45,7 +45,7 @@ public sealed class FormCoverageTests
 
     [Fact]
     public void Every_public_sending_method_is_called_by_a_drawn_form() =>
-        AssertCalled(s_packages, Sends, s_drawn.Select(flow => flow.Sender.Send), atLeast: 13);
+        AssertCalled(s_packages, Sends, s_drawn.Select(flow => flow.Sender.Send), atLeast: 11);
 
     [Fact]
     public void Every_entry_point_of_streams_HTTP_and_adapters_is_called_by_a_drawn_gateway() =>

@@ -89,7 +89,6 @@ public sealed class TraceContextTests : IAsyncLifetime
         var reserved = _publisher.Flood.Topic<int>("$flood.future");
         await reserved.PublishAsync(1);
         await reserved.AppendAsync(2).OrThrow();
-        Assert.Null(reserved.Append(3));
         await Orders.PublishAsync(4);
 
         await _handled.Task.Soon();

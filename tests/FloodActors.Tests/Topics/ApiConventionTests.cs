@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Reflection;
 using FloodActors.Tests.Actors;
 
@@ -9,11 +8,11 @@ public sealed class ApiConventionTests
 {
     [Theory]
     [InlineData(typeof(Flood)), InlineData(typeof(FloodTopic<>))]
-    public void Browsable_methods_that_return_a_task_have_the_Async_suffix(Type type)
+    public void Methods_that_return_a_task_have_the_Async_suffix(Type type)
     {
         var listed = type.GetMethods(BindingFlags.Public | BindingFlags.Instance | BindingFlags.DeclaredOnly)
-            .Where(method => !method.IsSpecialName && method.GetCustomAttribute<EditorBrowsableAttribute>() is null
-                && typeof(Task).IsAssignableFrom(method.ReturnType)).Select(method => method.Name).Distinct().ToList();
+            .Where(method => !method.IsSpecialName && typeof(Task).IsAssignableFrom(method.ReturnType))
+            .Select(method => method.Name).Distinct().ToList();
         Assert.Contains("AppendAsync", listed);
         Assert.Contains("SubscribeAsync", listed);
         Assert.All(listed, name => Assert.EndsWith("Async", name, StringComparison.Ordinal));

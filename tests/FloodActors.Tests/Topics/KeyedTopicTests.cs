@@ -62,7 +62,7 @@ public sealed class KeyedTopicTests
         for (; await next; next = loop.MoveNextAsync())
         {
             delivered.Add(loop.Current);
-            if (loop.Current.Value.Rate == 4999) break;
+            if (delivered.Count(m => m.Value.Rate >= 4990) == 10) break;
         }
         Assert.InRange(delivered.Count, 10, 4999);
         await Eventually.Holds(

@@ -85,13 +85,22 @@ public sealed class LatestMapTests
         var topic = node.Flood.Topic("prices", PriceJson.Default.Price);
         for (var i = 0; i < 2000; i++) await topic.AppendAsync(new Price("x", i), key: $"k{i}");
         for (var i = 0; i < 50; i++) await topic.AppendAsync(new Price("y", i));
-        var (byTopic, byAll) = (0, 0);
-        await topic.SubscribeAsync(Actor<TopicMessage<Price>>(node, _ => Interlocked.Increment(ref byTopic)), true);
-        Assert.Equal(2050, byTopic);
-        await node.Flood.SubscribeAsync(Actor<MessageAppended>(node, _ => Interlocked.Increment(ref byAll)), true);
-        Assert.Equal(2050, byAll);
+        Assert.Equal(2050, await CountReplayedAsync<TopicMessage<Price>>(actor => topic.SubscribeAsync(actor, true)));
+        Assert.Equal(2050, await CountReplayedAsync<MessageAppended>(actor => node.Flood.SubscribeAsync(actor, true)));
         // The task also completes when the replay is empty.
         await node.Flood.Topic("other", FloodCodec.Text).SubscribeAsync(Actor<object>(node, _ => { }), replay: true);
+
+        async Task<int> CountReplayedAsync<T>(Func<IActorRef, Task> subscribe)
+        {
+            var count = 0;
+            var counter = node.System.ActorOf(actor =>
+            {
+                actor.Receive<T>((_, _) => count++);
+                actor.Receive<string>((_, context) => context.Sender.Tell(count));
+            });
+            await subscribe(counter);
+            return await counter.Ask<int>("count", Eventually.DefaultTimeout);
+        }
     }
 
     [Fact]

@@ -163,7 +163,7 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
     {
         while (true)
         {
-            await _flood!.WhenConnected(1, deadline);
+            await _flood!.WhenConnectedAsync(1, deadline);
             var peers = (await _flood.FlushAsync(deadline)).Peers;
             if (peers.Any(flushed => flushed.Outcome == FlushOutcome.Taken)) return;
             if (peers.Any(flushed => flushed.Outcome == FlushOutcome.Skipped))

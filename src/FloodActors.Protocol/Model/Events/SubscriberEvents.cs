@@ -2,7 +2,7 @@ namespace FloodActors;
 
 /// <summary>
 /// A durable subscription could not handle a message and moved it to its dead-letter queue in the node's store.
-/// <c>Flood.RetryAsync</c> redelivers the message.
+/// <c>IDeadLetterQueue.RetryAsync</c> redelivers the message.
 /// </summary>
 /// <param name="Subscriber">The subscriber's name.</param>
 /// <param name="Topic">The subscribed topic, or null for all topics.</param>

@@ -9,7 +9,6 @@ internal static class SubscriberIdentity
 {
     public const string Lambda = "$lambda";
     public const string Enumeration = "$enumeration";
-    public const string Listener = "$listener";
     public const string Stream = "$stream";
 
     /// <summary>Precedes the type of an actor with a generated name. Earlier builds recorded no type.</summary>

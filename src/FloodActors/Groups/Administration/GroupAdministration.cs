@@ -79,7 +79,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         if (name == group)
         {
             // Deleting a former member's offset keeps the group, which may only be scaled to zero.
-            if (!isRunning) await flood.DiscardAsync(name, topic, message: null).ConfigureAwait(false);
+            if (!isRunning) await flood.Store.DeadLetters(name, topic).DiscardAsync().ConfigureAwait(false);
             return null;
         }
         if (isRunning) return false;

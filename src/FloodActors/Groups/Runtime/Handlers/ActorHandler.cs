@@ -36,7 +36,7 @@ internal sealed class ActorHandler<T>(
         FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation) =>
         AckingActorAdapter.AskAsync(
             actor, _ => ContextOf(message!, call, cancellation), ReplyLimit,
-            nameof(ConsumerOptions<T>.HandlerTimeout), _actorStopped.Token, error => call.LastError = error);
+            _actorStopped.Token, error => call.LastError = error);
 
     /// <summary>Ends all waits for replies.</summary>
     public override void Dispose() => _actorStopped.Cancel();
