@@ -9,7 +9,7 @@ namespace FloodActors.Simulation;
 /// Implements <c>flood simulate</c>. The exit code is 0 if all guarantees held, 1 if a guarantee was violated, and 2
 /// for invalid arguments.
 /// </summary>
-public static class SimulationCommand
+internal static class SimulationCommand
 {
     /// <summary>
     /// The help text, which is also the only list of the options. The argument parser and the CLI's help and completion

@@ -22,14 +22,14 @@ public static class Simulator
     /// <exception cref="ArgumentException">
     /// The options contain faults, or a network that loses, repeats or reorders messages, or has limited bandwidth.
     /// </exception>
-    public static SimulationReport RunDirect(SimulationOptions options,
+    internal static SimulationReport RunDirect(SimulationOptions options,
         IProgress<SimulationProgress>? progress = null) => new FaultFreeFastSimulator(options).Run(progress);
 
     /// <summary>
     /// Runs a simulation twice to measure how much later messages arrive than under plain flooding. The second run uses
     /// <c>flood.redundancy = all</c>, which is the fastest possible delivery because it uses every path.
     /// </summary>
-    public static SimulationReport RunBesideFlood(
+    internal static SimulationReport RunBesideFlood(
         SimulationOptions options, IProgress<SimulationProgress>? progress = null)
     {
         var report = Run(options with { NotesTimes = true }, progress);

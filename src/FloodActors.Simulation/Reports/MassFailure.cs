@@ -4,14 +4,14 @@ namespace FloodActors.Simulation;
 /// <param name="Failed">The fraction of nodes that failed, from 0 to 1.</param>
 /// <param name="Reached">The fraction of survivors reached by a message from the largest component.</param>
 /// <param name="Theory">The fraction of survivors in the giant component of an infinite random regular graph.</param>
-public sealed record MassFailureResult(double Failed, double Reached, double Theory);
+internal sealed record MassFailureResult(double Failed, double Reached, double Theory);
 
 /// <summary>
 /// Measures how many nodes a message reaches after a fraction of all nodes fails at once. This is the experiment of the
 /// HyParView paper (Leitao, Pereira, Rodrigues 2007), except that no new links are made. With k links per node, the
 /// network falls apart when more than 1 - 1/(k-1) of the nodes fail.
 /// </summary>
-public static class MassFailure
+internal static class MassFailure
 {
     /// <summary>Removes nodes from a random regular graph and floods one message.</summary>
     /// <param name="topology">A graph in which every node has the same number of links.</param>

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-public static partial class RandomSchedule
+internal static partial class RandomSchedule
 {
     private static List<SimulatedFault> Faults(SeededRandom random, Topology topology)
     {

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-public static partial class RandomSchedule
+internal static partial class RandomSchedule
 {
     /// <summary>
     /// Makes one or two nodes append continuously, so that broadcast trees exist and announcements of message ids are

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-public static partial class RandomSchedule
+internal static partial class RandomSchedule
 {
     private static FloodSettings Settings(SeededRandom random, bool ampleLimits, int largest) =>
         Vary(random, ampleLimits, new FloodSettings

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-public static partial class RandomSchedule
+internal static partial class RandomSchedule
 {
     /// <summary>
     /// A topic that some nodes do not store, or retain only briefly. Any node is allowed to miss its messages, because

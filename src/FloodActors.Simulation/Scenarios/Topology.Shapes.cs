@@ -141,7 +141,7 @@ public sealed partial class Topology
     /// </summary>
     /// <exception cref="FormatException">It is none of these.</exception>
     /// <exception cref="ArgumentException">There is no such graph of that size.</exception>
-    public static Topology Parse(string text, int nodes, ulong seed)
+    internal static Topology Parse(string text, int nodes, ulong seed)
     {
         var colon = text.IndexOf(':');
         var name = colon < 0 ? text : text[..colon];

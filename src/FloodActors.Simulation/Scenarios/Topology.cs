@@ -41,7 +41,7 @@ public sealed partial class Topology
     }
 
     /// <summary>
-    /// The name, in the form that <see cref="Parse"/> reads where possible, such as <c>ring</c> or <c>random:5</c>.
+    /// The name, in the form that <c>flood simulate</c> reads where possible, such as <c>ring</c> or <c>random:5</c>.
     /// </summary>
     public string Name { get; }
 
@@ -52,31 +52,31 @@ public sealed partial class Topology
     public IReadOnlyList<TopologyLink> Links { get; }
 
     /// <summary>The maximum number of transmissions of one message: 2E - N + 1, for E links and N nodes.</summary>
-    public long TransmissionsPerMessage => (2L * Links.Count) - Nodes + 1;
+    internal long TransmissionsPerMessage => (2L * Links.Count) - Nodes + 1;
 
     /// <summary>The largest number of links of a node.</summary>
-    public int MaxDegree => Enumerable.Range(0, Nodes).Max(Degree);
+    internal int MaxDegree => Enumerable.Range(0, Nodes).Max(Degree);
 
     /// <summary>Whether every node can be reached from every other.</summary>
-    public bool IsConnected => Nodes <= 1 || !Distances(0).AsSpan().Contains(-1);
+    internal bool IsConnected => Nodes <= 1 || !Distances(0).AsSpan().Contains(-1);
 
     /// <summary>
     /// The largest number of hops between two nodes; -1 if some cannot be reached. The first call searches from every
     /// node, which takes N times E steps. For large graphs use <see cref="Eccentricity"/>.
     /// </summary>
-    public int Diameter => _diameter ??= IsConnected ? Enumerable.Range(0, Nodes).Max(Eccentricity) : -1;
+    internal int Diameter => _diameter ??= IsConnected ? Enumerable.Range(0, Nodes).Max(Eccentricity) : -1;
 
     /// <summary>How many links the node has.</summary>
-    public int Degree(int node) => _starts[node + 1] - _starts[node];
+    internal int Degree(int node) => _starts[node + 1] - _starts[node];
 
     /// <summary>The nodes that this one is linked with, in ascending order.</summary>
-    public ReadOnlySpan<int> NeighboursOf(int node) => _neighbours.AsSpan(_starts[node], Degree(node));
+    internal ReadOnlySpan<int> NeighboursOf(int node) => _neighbours.AsSpan(_starts[node], Degree(node));
 
     /// <summary>The number of hops from a node to the farthest one that it can reach.</summary>
-    public int Eccentricity(int node) => Distances(node).Max();
+    internal int Eccentricity(int node) => Distances(node).Max();
 
     /// <summary>The number of hops from a node to every other; -1 if there is no path.</summary>
-    public int[] Distances(int node)
+    internal int[] Distances(int node)
     {
         var distances = new int[Nodes];
         Array.Fill(distances, -1);

@@ -84,7 +84,7 @@ internal sealed class MessageTable(SqliteStoreConnection connection, RetentionSw
         if (writeBatch.End <= Math.Max(before, Next)) return groups;
         sweeper.ExtendTo(
             writeBatch.End, all.Count > 0 ? 0 : Math.Max(0, writeBatch.End - before - writeBatch.Unstored));
-        // Cap the saved subscription offsets at the last stored message, in case of a downgrade. An older release
+        // Cap the saved subscription offsets at the last stored message, in case of a downgrade. An earlier build
         // continues the log from there, and a higher offset would make the subscription skip new messages.
         if (writeBatch.Subscribers.Count > 0)
             connection.Cached("UPDATE subscribers SET position = ?1 WHERE position > ?1").Set(1, Next).Run();
