@@ -11,16 +11,8 @@ namespace FloodActors.FusionCache;
 /// <summary>
 /// The backplane of one cache. Notifications travel in the topic <c>fusioncache.CHANNEL</c>. When the node may have
 /// missed notifications, the backplane clears the cache's memory level and leaves the distributed level unchanged.
-/// With dependency injection, use <see cref="FloodBackplaneExtensions.WithFloodInvalidation"/>, which also keeps
-/// <c>GetOrSet</c> from evicting other instances' entries when there is no distributed level.
 /// </summary>
-/// <example><code>
-/// var options = new FusionCacheOptions { WaitForInitialBackplaneSubscribe = true };
-/// var memory = new MemoryCache(new MemoryCacheOptions());
-/// var cache = new FusionCache(options, memory);
-/// cache.SetupBackplane(new FloodBackplane(flood, cache, options, memory));
-/// </code></example>
-public sealed class FloodBackplane : IFusionCacheBackplane
+internal sealed class FloodBackplane : IFusionCacheBackplane
 {
     private const string TopicPrefix = "fusioncache.";
     private const int MaxTopicLength = 128;

@@ -17,7 +17,7 @@ public sealed class ApiSurfaceTests
     ];
 
     [Theory]
-    [InlineData(typeof(Flood), 32, "NodesAsync"), InlineData(typeof(FloodTopic<>), 13, "SetEphemeralAsync")]
+    [InlineData(typeof(Flood), 34, "NodesAsync"), InlineData(typeof(FloodTopic<>), 13, "SetEphemeralAsync")]
     public void Entry_point_types_stay_within_their_limit_of_members_visible_in_IntelliSense(
         Type type, int limit, string anExtensionMethod)
     {
@@ -58,26 +58,10 @@ public sealed class ApiSurfaceTests
     }
 
     [Fact]
-    public void Types_that_only_hidden_methods_use_are_hidden()
-    {
-        var types = Assemblies.SelectMany(assembly => assembly.GetExportedTypes()).ToList();
-        var users = (
-            from owner in types
-            from method in owner.GetMethods()
-            from used in method.GetParameters().Append(method.ReturnParameter)
-                .SelectMany(parameter => PartsOf(parameter.ParameterType))
-            where used != owner && method.DeclaringType == owner
-            select (Type: used, IsHidden: IsHidden(method))).ToLookup(use => use.Type);
-
-        // Applications also meet events through their base type.
-        Assert.DoesNotContain(types, type => !IsHidden(type) && !type.IsAssignableTo(typeof(FloodEvent))
-            && users.Contains(type) && users[type].All(use => use.IsHidden));
-
-        static bool IsHidden(MemberInfo member) => member.IsDefined(typeof(EditorBrowsableAttribute), inherit: false);
-
-        static IEnumerable<Type> PartsOf(Type type) => type.IsGenericType
-            ? type.GetGenericArguments().SelectMany(PartsOf).Append(type.GetGenericTypeDefinition()) : [type];
-    }
+    public void No_public_type_or_member_is_hidden() => Assert.DoesNotContain(
+        Assemblies.SelectMany(assembly => assembly.GetExportedTypes())
+            .SelectMany(type => type.GetMembers().Where(member => member.DeclaringType == type).Append(type)),
+        member => member.GetCustomAttribute<EditorBrowsableAttribute>()?.State == EditorBrowsableState.Never);
 
     /// <summary>
     /// Returns the instance members and extension methods that IntelliSense lists for a type, except those of

@@ -150,7 +150,7 @@ public sealed class StoredLogReadTests : InFolder
         {
             _listener.InstrumentPublished = (instrument, listener) =>
             {
-                if (instrument.Meter.Name == FloodDiagnostics.MeterName) listener.EnableMeasurementEvents(instrument);
+                if (instrument.Meter.Name == "FloodActors") listener.EnableMeasurementEvents(instrument);
             };
             _listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) =>
             {

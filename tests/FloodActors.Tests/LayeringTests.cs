@@ -55,7 +55,7 @@ public sealed class LayeringTests
         Assert.Equal(
             [
                 "FloodActors", "FloodActors.AspNetCore", "FloodActors.Cluster", "FloodActors.Discovery",
-                "FloodActors.EntityFrameworkCore", "FloodActors.FusionCache", "FloodActors.Hosting",
+                "FloodActors.EntityFrameworkCore", "FloodActors.FusionCache", "FloodActors.Host", "FloodActors.Hosting",
                 "FloodActors.PubSub", "FloodActors.SignalR", "FloodActors.Simulation", "FloodActors.Store",
                 "FloodActors.Streams", "FloodActors.TestKit",
             ],

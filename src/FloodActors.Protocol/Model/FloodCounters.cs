@@ -250,7 +250,7 @@ internal sealed class CounterAttribute(string metric, string description, string
 }
 
 /// <summary>Describes a counter, for code that enumerates or exports all counters.</summary>
-public sealed class CounterInfo
+internal sealed class CounterInfo
 {
     private readonly PropertyInfo _property;
     private readonly Func<FloodCounters, long> _read;

@@ -9,7 +9,7 @@ namespace FloodActors;
 /// </summary>
 /// <param name="Host">The host, without brackets.</param>
 /// <param name="Port">The port. In a listen address, 0 lets the operating system choose a free port.</param>
-public readonly record struct HostPort(string Host, int Port)
+internal readonly record struct HostPort(string Host, int Port)
 {
     private const int MaxPort = 65_535;
 

@@ -52,14 +52,20 @@ public static class FloodPresenceExtensions
 
     /// <summary>
     /// Makes this node advertise its presence as soon as any other node does. Until then the node sends nothing. Call
-    /// this method in applications that use no other feature of this package, so that other nodes can list this node
-    /// and the nodes beyond it. FloodActors.Hosting and <c>flood run</c> call it automatically.
+    /// this method if the application uses no presence, queries or groups itself, so that other nodes can list this
+    /// node and the nodes beyond it. FloodActors.Hosting and <c>flood run</c> call it automatically.
     /// </summary>
     /// <param name="flood">The flood.</param>
+    /// <param name="cancellation">Ends the wait. Presence may still be enabled.</param>
     /// <returns>A task that completes immediately after the node has subscribed to advertisements.</returns>
-    public static async Task EnablePresenceAsync(this Flood flood)
+    public static Task EnablePresenceAsync(this Flood flood, CancellationToken cancellation = default)
     {
         ArgumentNullException.ThrowIfNull(flood);
+        return CancellableWait.Run(() => AdvertiseWhenAskedAsync(flood), cancellation);
+    }
+
+    private static async Task AdvertiseWhenAskedAsync(Flood flood)
+    {
         var asked = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         IAsyncDisposable subscription;
         try

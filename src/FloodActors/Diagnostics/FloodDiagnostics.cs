@@ -14,7 +14,7 @@ namespace FloodActors.Diagnostics;
 /// <c>flood-NAME</c> for a named flood), and <c>flood.node</c> is the node name. <c>docs/reference/metrics.md</c>
 /// describes each metric. <see cref="CounterInfo.All"/> lists the counters.
 /// </remarks>
-public static class FloodDiagnostics
+internal static class FloodDiagnostics
 {
     /// <summary>The name of the <see cref="Meter"/>.</summary>
     public const string MeterName = "FloodActors";

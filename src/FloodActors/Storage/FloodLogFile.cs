@@ -37,7 +37,7 @@ public sealed class FloodLogFile : IDisposable
 
     /// <summary>Returns a summary of the store's current contents.</summary>
     /// <exception cref="FloodStoreException">The file cannot be read.</exception>
-    public FloodLogState Look()
+    internal FloodLogState Look()
     {
         var stored = StoreCallRunner.TranslateErrors(_store.Load);
         return new FloodLogState(stored.State.First, stored.Next, stored.State.Bytes)
@@ -128,7 +128,7 @@ public sealed class FloodLogFile : IDisposable
 /// <param name="First">The <see cref="FloodMessage.Position"/> of the oldest message.</param>
 /// <param name="Next">The position of the next message to be appended.</param>
 /// <param name="Bytes">The file size in bytes.</param>
-public sealed record FloodLogState(long First, long Next, long Bytes)
+internal sealed record FloodLogState(long First, long Next, long Bytes)
 {
     /// <inheritdoc cref="StoreStats.Oldest"/>
     public DateTimeOffset? Oldest { get; init; }

@@ -30,7 +30,7 @@ internal sealed class Incident
     {
         using var tracing = new ActivityListener
         {
-            ShouldListenTo = source => source.Name == FloodDiagnostics.ActivitySourceName,
+            ShouldListenTo = source => source.Name == "FloodActors",
             Sample = (ref _) => ActivitySamplingResult.AllDataAndRecorded,
         };
         ActivitySource.AddActivityListener(tracing);

@@ -323,7 +323,7 @@ public sealed record FloodSettings
     /// Explains why a topic is not stored and what to change, or returns null if the topic can be stored.
     /// </summary>
     /// <param name="topic">The name of the topic.</param>
-    public string? WhyNotStored(string topic) => TopicRules.Of(this).WhyNotStored(topic);
+    internal string? WhyNotStored(string topic) => TopicRules.Of(this).WhyNotStored(topic);
 
     /// <summary>Checks that every setting is within its allowed range.</summary>
     /// <exception cref="FloodConfigurationException">A value is out of range; the message names key, value and
@@ -349,7 +349,7 @@ public sealed record FloodSettings
     /// <summary>Returns the redial delay: exponential backoff between the two bounds, with up to 25% jitter.</summary>
     /// <param name="failed">The number of failures since the last success.</param>
     /// <param name="random">A random number for the jitter.</param>
-    public long RedialWaitMs(int failed, ulong random)
+    internal long RedialWaitMs(int failed, ulong random)
     {
         var doubled = RedialMin.TotalMilliseconds * Math.Pow(2, Math.Min(failed, 16));
         var wait = Math.Min(doubled, RedialMax.TotalMilliseconds);
