@@ -45,7 +45,7 @@ internal sealed class SlashCommands(
         switch (verb)
         {
             case "/peers" when argument.Length == 0:
-                output.Peers(await flood.PeersAsync());
+                output.Peers(PeersJson.Of(await flood.PeersAsync()));
                 break;
             case "/data" when argument.Length == 0:
                 output.Data(await flood.DataAsync());

@@ -59,10 +59,8 @@ public sealed class TopicProcessTests
         var flood = Flood.Start(system);
         Assert.IsType<Appended>(
             await flood.Topic("t", new VerbatimJsonCodec()).AppendAsync("{\n \"event\":\n\"forged\" }"));
-        var output = new ArrayBufferWriter<byte>();
-        await using (var json = new Utf8JsonWriter(output, NodeStateJsonWriter.Options))
-            NodeStateJsonWriter.Event(json, new MessageAppended(Assert.Single((await flood.DataAsync()).Messages)));
-        var line = Encoding.UTF8.GetString(output.WrittenSpan);
+        var appended = new MessageAppended(Assert.Single((await flood.DataAsync()).Messages));
+        var line = Encoding.UTF8.GetString(AdminJson.BytesOf(EventView.RecordOf(appended)).Span);
         Assert.Contains("\"topic\":\"t\",\"payload\":{\"event\":\"forged\"}", line, StringComparison.Ordinal);
         Assert.DoesNotContain('\n', line);
         await flood.LeaveAsync();

@@ -1,4 +1,5 @@
-using System.Text.Json;
+using System.Buffers;
+using System.Text;
 using FloodActors.Hosting.Admin;
 using Microsoft.AspNetCore.Http;
 
@@ -17,7 +18,7 @@ internal static class HttpResponses
     public static Task Error(HttpContext context, int status, string reason)
     {
         context.Response.StatusCode = status;
-        return Json(context, json => json.WriteString("reason", reason));
+        return Json(context, new ErrorJson(reason));
     }
 
     public static Task Text(HttpContext context, string type, string text)
@@ -26,17 +27,11 @@ internal static class HttpResponses
         return context.Response.WriteAsync(text, context.RequestAborted);
     }
 
-    /// <summary>Writes a JSON object whose fields come from <paramref name="write"/>.</summary>
-    public static async Task Json(HttpContext context, Action<Utf8JsonWriter> write)
+    /// <summary>Writes a record of <see cref="AdminJson"/>.</summary>
+    public static Task Json(HttpContext context, object record, CancellationToken? cancellation = null)
     {
         context.Response.ContentType = "application/json; charset=utf-8";
-        await using (var json = new Utf8JsonWriter(context.Response.BodyWriter, NodeStateJsonWriter.Options))
-        {
-            json.WriteStartObject();
-            write(json);
-            json.WriteEndObject();
-        }
-        await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
+        return AdminJson.WriteAsync(context.Response.Body, record, cancellation ?? context.RequestAborted);
     }
 
     /// <summary>Begins a stream of server-sent events.</summary>
@@ -46,5 +41,17 @@ internal static class HttpResponses
         // Without this header, nginx holds events back until its buffer is full.
         context.Response.Headers["X-Accel-Buffering"] = "no";
         return context.Response.Body.FlushAsync(context.RequestAborted);
+    }
+
+    /// <summary>Writes a server-sent event without flushing it.</summary>
+    /// <param name="context">The request.</param>
+    /// <param name="field">The line that precedes the data, such as <c>event: status</c>.</param>
+    /// <param name="record">The data, a record of <see cref="AdminJson"/>.</param>
+    public static void Event(HttpContext context, string field, object record)
+    {
+        var body = context.Response.BodyWriter;
+        Encoding.ASCII.GetBytes($"{field}\ndata: ", body);
+        AdminJson.Write(body, record);
+        body.Write("\n\n"u8);
     }
 }

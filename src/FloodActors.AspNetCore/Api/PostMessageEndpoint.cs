@@ -106,17 +106,10 @@ internal sealed class PostMessageEndpoint(Flood flood, FloodPageOptions settings
                 RejectReason.TooLarge => StatusCodes.Status413PayloadTooLarge,
                 _ => StatusCodes.Status400BadRequest,
             };
-            return HttpResponses.Json(context, json =>
-            {
-                json.WriteString("rejected", rejection.Reason.ToString());
-                json.WriteString("reason", rejection.Message);
-            });
+            return HttpResponses.Json(
+                context, new AppendResultJson(Rejected: rejection.Reason.ToString(), Reason: rejection.Message));
         }
         var appended = (Appended)result;
-        return HttpResponses.Json(context, json =>
-        {
-            json.WriteString("id", appended.Id.ToString());
-            json.WriteBoolean("new", appended.IsNew);
-        });
+        return HttpResponses.Json(context, new AppendResultJson(appended.Id.ToString(), appended.IsNew));
     }
 }

@@ -1,6 +1,4 @@
 using System.Buffers;
-using System.Text;
-using System.Text.Json;
 using FloodActors.Hosting.Admin;
 using Microsoft.AspNetCore.Http;
 
@@ -21,7 +19,6 @@ internal static class ServerSentEventsEndpoint
         await HttpResponses.StartEvents(context);
         var body = context.Response.BodyWriter;
         var token = new SseResumeToken(flood, context.Request.Headers["Last-Event-ID"]);
-        await using var json = new Utf8JsonWriter(body, NodeStateJsonWriter.Options);
         await using var events = flood.ObserveEventsAsync(aborted).GetAsyncEnumerator(aborted);
         if (token.RestartLoss is { } restartLoss) await Send(restartLoss);
         while (true)
@@ -36,17 +33,13 @@ internal static class ServerSentEventsEndpoint
             }
             if (!await next) return;
             if (await token.LossBeforeAsync(events.Current) is { } loss) await Send(loss);
-            if (token.TryAdvance(events.Current) && NodeStateJsonWriter.IsReported(events.Current))
+            if (token.TryAdvance(events.Current) && EventView.IsReported(events.Current))
                 await Send(events.Current);
         }
 
         async Task Send(FloodEvent floodEvent)
         {
-            body.Write(Encoding.ASCII.GetBytes($"id: {token}\ndata: "));
-            json.Reset(body);
-            NodeStateJsonWriter.Event(json, floodEvent);
-            json.Flush();
-            body.Write("\n\n"u8);
+            HttpResponses.Event(context, $"id: {token}", EventView.RecordOf(floodEvent));
             await body.FlushAsync(aborted);
         }
     }

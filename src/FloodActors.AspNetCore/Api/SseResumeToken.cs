@@ -39,7 +39,7 @@ internal sealed class SseResumeToken
     /// </remarks>
     public async ValueTask<MessagesMissed?> LossBeforeAsync(FloodEvent floodEvent)
     {
-        if (!_isResuming || NodeStateJsonWriter.MessageOf(floodEvent) is not { Position: >= 0 }) return null;
+        if (!_isResuming || EventView.MessageOf(floodEvent) is not { Position: >= 0 }) return null;
         _isResuming = false;
         return await _flood.ReplayStartAsync() - _position - 1 is > 0 and var gap ? new MessagesMissed(gap) : null;
     }
@@ -51,7 +51,7 @@ internal sealed class SseResumeToken
         // order. An update's number then no longer proves that the client has all earlier updates, so the token stops
         // recording that number. A resumed stream repeats values instead of losing them.
         if (floodEvent is ValuesSpared) _areKeysInOrder = false;
-        if (NodeStateJsonWriter.MessageOf(floodEvent) is not { } message) return true;
+        if (EventView.MessageOf(floodEvent) is not { } message) return true;
         if (message.Position < 0)
         {
             if (message.KeyChange <= _resumedFrom.KeyChange) return false;

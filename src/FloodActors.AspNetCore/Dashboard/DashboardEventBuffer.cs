@@ -41,7 +41,7 @@ internal sealed class DashboardEventBuffer(TimeProvider time)
     {
         lock (_gate)
         {
-            var message = NodeStateJsonWriter.MessageOf(floodEvent);
+            var message = EventView.MessageOf(floodEvent);
             // Count only messages received since this feed started, because replayed messages are not current traffic.
             // The start time is computed as now minus the elapsed time, so that it follows the wall clock if that is
             // set back.
@@ -51,7 +51,7 @@ internal sealed class DashboardEventBuffer(TimeProvider time)
             _bytes += message?.Body.Length ?? 0;
             while (_events.Count > MaxEvents || (_bytes > MaxBytes && _events.Count > 1))
             {
-                _bytes -= NodeStateJsonWriter.MessageOf(_events.Dequeue())?.Body.Length ?? 0;
+                _bytes -= EventView.MessageOf(_events.Dequeue())?.Body.Length ?? 0;
                 _first++;
             }
         }

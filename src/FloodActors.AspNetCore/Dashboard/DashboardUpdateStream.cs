@@ -1,6 +1,3 @@
-using System.Buffers;
-using System.Text;
-using System.Text.Json;
 using FloodActors.Hosting.Admin;
 using Microsoft.AspNetCore.Http;
 
@@ -19,7 +16,7 @@ internal sealed class DashboardUpdateStream(
     LocalNodeDescription node, ThroughputHistorySampler history, string? searchRefusal)
 {
     /// <summary>The maximum number of bytes of a payload that the dashboard shows.</summary>
-    public const int MaxPayloadBytes = ListQuery.MaxPayloadBytes;
+    private const int MaxPayloadBytes = ListQuery.MaxPayloadBytes;
 
     private const int BatchesPerStatus = 4;
 
@@ -43,17 +40,14 @@ internal sealed class DashboardUpdateStream(
         try
         {
             await HttpResponses.StartEvents(context);
-            using var json = new Utf8JsonWriter(context.Response.BodyWriter, NodeStateJsonWriter.Options);
             using var timer = new PeriodicTimer(BatchInterval);
-            Start(context, json, "history");
-            history.Write(json);
-            End(context, json);
+            HttpResponses.Event(context, "event: history", history.Read());
             long position = 0, valuesPosition = 0;
             for (var batch = 0; batch == 0 || await timer.WaitForNextTickAsync(context.RequestAborted); batch++)
             {
-                if (batch % BatchesPerStatus == 0) await WriteStatus(context, json, feed);
-                WriteMessages(context, json, feed, ref position);
-                WriteValues(context, json, feed, ref valuesPosition);
+                if (batch % BatchesPerStatus == 0) await WriteStatus(context, feed);
+                WriteMessages(context, feed, ref position);
+                WriteValues(context, feed, ref valuesPosition);
                 await context.Response.BodyWriter.FlushAsync(context.RequestAborted);
             }
         }
@@ -63,42 +57,28 @@ internal sealed class DashboardUpdateStream(
         }
     }
 
-    private static void WriteMessages(
-        HttpContext context, Utf8JsonWriter json, DashboardEventBuffer feed, ref long position)
+    private static void WriteMessages(HttpContext context, DashboardEventBuffer feed, ref long position)
     {
         var isFirst = position == 0;
         var events = feed.ReadEvents(ref position, out var passedOver);
         if (events.Length == 0) return;
-        Start(context, json, "messages");
+        var records = events.Where(EventView.IsReported).Select(one => EventView.MessageOf(one) is { } message
+            ? MessageJson.Of(message, MaxPayloadBytes) : EventView.RecordOf(one, MaxPayloadBytes));
         // Events from before the client connected do not count as skipped.
-        json.WriteNumber("passedOver", isFirst ? 0 : passedOver);
-        json.WriteStartArray("events");
-        foreach (var floodEvent in events.Where(NodeStateJsonWriter.IsReported))
-        {
-            if (NodeStateJsonWriter.MessageOf(floodEvent) is { } message)
-                NodeStateJsonWriter.Write(json, MessageJson.Of(message, MaxPayloadBytes));
-            else NodeStateJsonWriter.Event(json, floodEvent, MaxPayloadBytes);
-        }
-        json.WriteEndArray();
-        End(context, json);
+        HttpResponses.Event(context, "event: messages", new PageMessagesJson(isFirst ? 0 : passedOver, records));
     }
 
-    private static void WriteValues(
-        HttpContext context, Utf8JsonWriter json, DashboardEventBuffer feed, ref long position)
+    private static void WriteValues(HttpContext context, DashboardEventBuffer feed, ref long position)
     {
         var isFirst = position == 0;
         var values = feed.ReadValues(ref position);
         if (values.Length == 0) return;
-        Start(context, json, "values");
-        json.WriteBoolean("first", isFirst);
-        json.WriteNumber("most", RecentKeyValueCache.MaxKeys);
-        json.WriteStartArray("values");
-        foreach (var value in values) NodeStateJsonWriter.DataMessage(json, value, MaxPayloadBytes);
-        json.WriteEndArray();
-        End(context, json);
+        var records = values.Select(value => MessageJson.EventOf(value, MaxPayloadBytes));
+        HttpResponses.Event(
+            context, "event: values", new PageValuesJson(isFirst, RecentKeyValueCache.MaxKeys, records));
     }
 
-    private async Task WriteStatus(HttpContext context, Utf8JsonWriter json, DashboardEventBuffer feed)
+    private async Task WriteStatus(HttpContext context, DashboardEventBuffer feed)
     {
         FloodStats? stats = null;
         long published = 0, received = 0, handled = 0, failed = 0;
@@ -125,57 +105,21 @@ internal sealed class DashboardUpdateStream(
         {
             // The status is sent with "answers": false, and the dashboard shows the node as unresponsive.
         }
-        Start(context, json, "status");
-        json.WriteString("name", node.Name);
-        json.WriteString("address", node.Address);
-        json.WriteBoolean("answers", stats is not null);
-        json.WriteString("join", node.JoinCommand);
-        json.WriteNumber("milliseconds", ThroughputHistorySampler.NowMs);
-        if (stats is not null)
+        var figures = stats is null ? null : StatsJson.Of(stats);
+        if (figures is not null)
         {
-            json.WriteStartObject("stats");
-            json.WriteNumber("published", published);
-            json.WriteNumber("received", received);
-            NodeStateJsonWriter.Stats(json, stats);
-            json.WriteNumber("handled", handled);
-            json.WriteNumber("failed", failed);
-            json.WriteEndObject();
-            AdminJson.WritePeers(json, peers);
-            AdminJson.WriteSubscribers(json, subscribers.OrderByDescending(subscriber => subscriber.SetAside > 0)
-                .ThenBy(subscriber => subscriber.Oldest ?? DateTimeOffset.MaxValue).Take(MaxSubscribers));
+            figures.Insert(0, "published", published);
+            figures.Insert(1, "received", received);
+            (figures["handled"], figures["failed"]) = (handled, failed);
         }
-        json.WriteStartArray("origins");
-        var origins = feed.Origins(out var others);
-        foreach (var (origin, messages) in origins)
-        {
-            json.WriteStartObject();
-            json.WriteString("origin", origin);
-            json.WriteNumber("messages", messages);
-            json.WriteEndObject();
-        }
-        json.WriteEndArray();
-        json.WriteNumber("others", others);
-        AdminJson.WriteUndecodable(json, undecodable);
-        json.WriteString("scheduleProblem", scheduleProblem);
-        json.WriteStartArray("leases");
-        foreach (var lease in OutboxLeaseView.Describe(node.Flood)) json.WriteStringValue(lease);
-        json.WriteEndArray();
-        json.WriteString("searchRefusal", searchRefusal);
-        End(context, json);
-    }
-
-    private static void Start(HttpContext context, Utf8JsonWriter json, string name)
-    {
-        context.Response.BodyWriter.Write(Encoding.ASCII.GetBytes($"event: {name}\ndata: "));
-        json.Reset(context.Response.BodyWriter);
-        json.WriteStartObject();
-    }
-
-    private static void End(HttpContext context, Utf8JsonWriter json)
-    {
-        json.WriteEndObject();
-        json.Flush();
-        context.Response.BodyWriter.Write("\n\n"u8);
+        var shown = subscribers.OrderByDescending(subscriber => subscriber.SetAside > 0)
+            .ThenBy(subscriber => subscriber.Oldest ?? DateTimeOffset.MaxValue).Take(MaxSubscribers);
+        var origins = feed.Origins(out var others).Select(origin => new OriginJson(origin.Key, origin.Value));
+        HttpResponses.Event(context, "event: status", new PageStatusJson(
+            node.Name, node.Address, Answers: stats is not null, node.JoinCommand, ThroughputHistorySampler.NowMs,
+            figures, stats is null ? null : PeersJson.Of(peers).Peers,
+            stats is null ? null : SubscribersJson.Of(shown).Subscribers, origins, others, undecodable, scheduleProblem,
+            OutboxLeaseView.Describe(node.Flood), searchRefusal));
     }
 
     private DashboardEventBuffer Join()

@@ -44,31 +44,20 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         var allowed = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         MapRead("/", (here, context) => here.ShowAsync(context));
         MapRead("/metrics", (here, context) => here.ScrapeAsync(context));
-        MapRead("/api/node", (here, context) => here._api.Node(context));
-        MapRead("/api/peers", (here, context) => here._api.Peers(context));
-        MapRead("/api/data", (here, context) => here._api.Data(context));
-        MapRead("/api/stats", (here, context) => here._api.Stats(context));
-        MapRead("/api/values", (here, context) => here._api.Values(context));
-        MapRead("/api/nodes", (here, context) => here._api.Nodes(context));
-        MapRead("/api/subscribers", (here, context) => here._api.Subscribers(context));
-        MapRead("/api/topics", (here, context) => here._api.Topics(context));
-        MapRead("/api/groups", (here, context) => here._api.Groups(context));
-        MapRead("/api/dead-letters", (here, context) => here._api.DeadLetters.List(context));
-        MapRoute("/api/dead-letters/retry", (here, context) => here._api.DeadLetters.Retry(context), HttpMethods.Post);
-        MapRoute(
-            "/api/dead-letters/discard", (here, context) => here._api.DeadLetters.Discard(context), HttpMethods.Post);
+        foreach (var query in OperatorQueries.OverHttp)
+            MapRead($"/api/{query.Name}", (here, context) => here._api.Query(context, query));
+        foreach (var (verb, discards) in (ReadOnlySpan<(string, bool)>)[("retry", false), ("discard", true)])
+            MapRoute(
+                $"/api/dead-letters/{verb}", (here, context) => here._api.ChangeDeadLetters(context, discards),
+                HttpMethods.Post);
         MapRoute("/api/events", (here, context) => here._api.Events(context), HttpMethods.Get);
         MapRoute("/api/page", (here, context) => here._api.Page(context), HttpMethods.Get);
         MapRoute("/api/messages", (here, context) => here._api.Append(context), HttpMethods.Post);
         // This POST changes nothing. If the application or a proxy denies it, the dashboard hides its actions.
         MapRoute(
-            "/api/page/access",
-            (_, context) => HttpResponses.Json(context, json => json.WriteBoolean("mayChange", true)),
+            "/api/page/access", (_, context) => HttpResponses.Json(context, new PageAccessJson(MayChange: true)),
             HttpMethods.Post);
         MapRoute("/api/maps/edit", (here, context) => here._api.EditMap(context), HttpMethods.Post);
-        MapRead($"/api/{AdminQueryNames.JobStatus}", (here, context) => here._api.JobStatus(context));
-        foreach (var name in PagedLists.ByName.Keys)
-            MapRead($"/api/{name}", (here, context) => here._api.List(context, name));
         foreach (var action in OperatorActions.Fields.Keys)
             MapRoute($"/api/{action}", (here, context) => here._api.Act(context, action), HttpMethods.Post);
         // Unknown API paths get a JSON error instead of a bare status code.

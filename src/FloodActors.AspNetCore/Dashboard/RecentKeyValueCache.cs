@@ -1,3 +1,5 @@
+using FloodActors.Hosting.Admin;
+
 namespace FloodActors.AspNetCore;
 
 /// <summary>
@@ -7,7 +9,7 @@ namespace FloodActors.AspNetCore;
 internal sealed class RecentKeyValueCache
 {
     /// <summary>The number of keys that the dashboard shows.</summary>
-    public const int MaxKeys = 500;
+    public const int MaxKeys = MapView.MaxValues;
 
     /// <summary>
     /// The limit on the total size of the retained values. The newest value is kept even if it exceeds the limit.

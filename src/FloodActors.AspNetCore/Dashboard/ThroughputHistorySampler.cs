@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Text.Json;
 using FloodActors.Hosting.Admin;
 
 namespace FloodActors.AspNetCore;
@@ -15,7 +14,7 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private readonly Queue<Sample> _counts = new();
+    private readonly Queue<ThroughputSampleJson> _counts = new();
     private readonly CancellationTokenSource _end = new();
     private readonly Task _sampling;
 
@@ -24,27 +23,10 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
     /// <summary>The monotonic time in milliseconds, from which the dashboard computes rates.</summary>
     public static double NowMs => Stopwatch.GetTimestamp() * 1000.0 / Stopwatch.Frequency;
 
-    /// <summary>Writes the samples, oldest first, as the array <c>counts</c> of the current JSON object.</summary>
-    public void Write(Utf8JsonWriter json)
+    /// <summary>Returns the samples, oldest first.</summary>
+    public PageHistoryJson Read()
     {
-        Sample[] counts;
-        lock (_gate) counts = [.. _counts];
-        json.WriteStartArray("counts");
-        foreach (var (at, stats, published, received, handled, failed) in counts)
-        {
-            json.WriteStartObject();
-            json.WriteNumber("at", at);
-            json.WriteNumber("published", published);
-            json.WriteNumber("received", received);
-            json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Delivered)), stats.Delivered);
-            json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Appended)), stats.Appended);
-            json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Forwarded)), stats.Forwarded);
-            json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Duplicates)), stats.Duplicates);
-            json.WriteNumber("handled", handled);
-            json.WriteNumber("failed", failed);
-            json.WriteEndObject();
-        }
-        json.WriteEndArray();
+        lock (_gate) return new([.. _counts]);
     }
 
     public async ValueTask DisposeAsync()
@@ -65,7 +47,9 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
                 var (handled, failed) = await JobCounter.SampleAsync(flood).WaitAsync(_end.Token);
                 lock (_gate)
                 {
-                    _counts.Enqueue(new Sample(NowMs, stats, published, received, handled, failed));
+                    _counts.Enqueue(new(
+                        NowMs, published, received, stats.Delivered, stats.Appended, stats.Forwarded, stats.Duplicates,
+                        handled, failed));
                     while (_counts.Count > Length / SampleInterval) _counts.Dequeue();
                 }
             }
@@ -76,6 +60,4 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
             // The server or the node has stopped, so sampling ends.
         }
     }
-
-    private sealed record Sample(double At, FloodStats Stats, long Published, long Received, long Handled, long Failed);
 }

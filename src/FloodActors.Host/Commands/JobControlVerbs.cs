@@ -1,7 +1,5 @@
 using System.CommandLine;
-using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
-using static FloodActors.Host.Commands.JsonFieldFormatter;
 
 namespace FloodActors.Host.Commands;
 
@@ -21,14 +19,11 @@ internal static class JobControlVerbs
         var json = command.AddFlag("--json", "Write one JSON object.");
         command.SetAction(async parsed =>
         {
-            using var answer = await NodeClient.QueryAsync(
-                parsed.GetValue(node), $"{AdminQueryNames.JobStatus}?id={IdOf(parsed, id)}");
-            var status = answer.RootElement;
-            if (parsed.GetValue(json)) Console.Out.WriteLine(TerminalSafeJson.TextOf(status));
-            if (OptionalText(status, "topic") is null) throw HostException.Failed(Text(status, "note"));
-            if (parsed.GetValue(json)) return ExitCodes.Done;
-            foreach (var line in JobStatusFormatter.LinesOf(status)) Console.Out.WriteLine(TerminalSanitizer.Of(line));
-            return ExitCodes.Done;
+            var answer = await NodeClient.QueryAsync<JobStatusJson>(
+                parsed.GetValue(node), OperatorQueries.JobStatus, ("id", IdOf(parsed, id)));
+            answer.Print(
+                parsed.GetValue(json), status => status.Topic is null ? [] : JobStatusFormatter.LinesOf(status));
+            return answer.Value is { Topic: null, Note: var note } ? throw HostException.Failed(note!) : ExitCodes.Done;
         });
         return command;
     }
@@ -49,16 +44,10 @@ internal static class JobControlVerbs
         var json = command.AddFlag("--json", "Write one JSON object.");
         command.SetAction(async parsed =>
         {
-            using var answer = await NodeClient.ChangeAsync(parsed.GetValue(node), action, request =>
-            {
-                request.WriteString("id", IdOf(parsed, id));
-                request.WriteString("group", parsed.GetValue(group));
-            });
-            var result = answer.RootElement;
-            if (parsed.GetValue(json)) Console.Out.WriteLine(TerminalSafeJson.TextOf(result));
-            if (OptionalText(result, "reason") is { } reason) throw HostException.Failed(reason);
-            if (!parsed.GetValue(json)) Console.Out.WriteLine(TerminalSanitizer.Of(Text(result, "description")));
-            return ExitCodes.Done;
+            var answer = await NodeClient.ChangeAsync<JobCommandJson>(
+                parsed.GetValue(node), action, new(Id: IdOf(parsed, id), Group: parsed.GetValue(group)));
+            answer.Print(parsed.GetValue(json), result => result.Reason is null ? [result.Description] : []);
+            return answer.Value.Reason is { } reason ? throw HostException.Failed(reason) : ExitCodes.Done;
         });
         return command;
     }

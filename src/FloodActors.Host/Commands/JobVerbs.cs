@@ -1,8 +1,5 @@
 using System.CommandLine;
-using System.Text.Json;
-using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
-using static FloodActors.Host.Commands.JsonFieldFormatter;
 
 namespace FloodActors.Host.Commands;
 
@@ -32,12 +29,10 @@ internal static class JobVerbs
         var node = AddNode(command);
         command.SetAction(async parsed =>
         {
-            using var answer = await NodeClient.ChangeAsync(parsed.GetValue(node), OperatorActions.Cancel, request =>
-            {
-                request.WriteString("topic", parsed.GetValue(topic));
-                request.WriteString("id", parsed.GetValue(id));
-            });
-            if (!answer.RootElement.GetProperty("cancelled").GetBoolean())
+            var request = new ActionJson(Topic: parsed.GetValue(topic), Id: parsed.GetValue(id));
+            var answer =
+                await NodeClient.ChangeAsync<CancelledJson>(parsed.GetValue(node), OperatorActions.Cancel, request);
+            if (!answer.Value.Cancelled)
                 throw HostException.Failed(
                     $"no message {parsed.GetValue(id)} is waiting in the topic {parsed.GetValue(topic)}; it may have "
                     + "been published already. 'flood scheduled' lists the waiting messages.");
@@ -47,13 +42,12 @@ internal static class JobVerbs
         return command;
     }
 
-    /// <summary>Formats the object that <see cref="AdminJson.WritePauseResult"/> writes.</summary>
-    public static IEnumerable<string> LinesOf(JsonElement result)
+    public static IEnumerable<string> LinesOf(PauseResultJson result)
     {
-        foreach (var group in result.GetProperty("groups").EnumerateArray())
+        foreach (var group in result.Groups)
             yield return GroupsCommand.TitleOf(group)
-                + (GroupsCommand.PauseOf(group) is { } pause ? $" is paused {pause}." : " is resumed.");
-        foreach (var node in Texts(result, "unconfirmed"))
+                + (group.Pause is { } pause ? $" is paused {GroupsCommand.PeriodOf(pause)}." : " is resumed.");
+        foreach (var node in result.Unconfirmed)
             yield return $"The member on {node} has not confirmed the change, and will follow when it receives it.";
     }
 
@@ -65,15 +59,11 @@ internal static class JobVerbs
         var json = command.AddFlag("--json", "Write one JSON object.");
         command.SetAction(async parsed =>
         {
-            using var answer = await NodeClient.ChangeAsync(parsed.GetValue(node), action, request =>
-            {
-                request.WriteString("group", parsed.GetValue(name));
-                request.WriteString("topic", parsed.GetValue(topic));
-                if (duration is not null) request.WriteString("duration", parsed.GetValue(duration)?.ToString("c"));
-            });
-            if (parsed.GetValue(json)) Console.Out.WriteLine(TerminalSafeJson.TextOf(answer.RootElement));
-            else foreach (var line in LinesOf(answer.RootElement)) Console.Out.WriteLine(TerminalSanitizer.Of(line));
-            return ExitCodes.Done;
+            var request = new ActionJson(
+                Group: parsed.GetValue(name), Topic: parsed.GetValue(topic),
+                Duration: duration is null ? null : parsed.GetValue(duration)?.ToString("c"));
+            var answer = await NodeClient.ChangeAsync<PauseResultJson>(parsed.GetValue(node), action, request);
+            return answer.Print(parsed.GetValue(json), LinesOf);
         });
         return command;
     }

@@ -1,6 +1,4 @@
 using System.CommandLine;
-using System.Text.Json;
-using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
 using static FloodActors.Host.Commands.JsonFieldFormatter;
 
@@ -11,7 +9,7 @@ internal static class RecurringJobVerbs
 {
     public static Command CreateList() => ListVerbs.WithPaging(
         new CliSubcommand("recurring", "Lists the recurring jobs, with their next and last runs.", "flood recurring"),
-        topicDescription: null, _ => AdminQueryNames.Recurring, (page, _) => LinesOf(page), hasIds: false,
+        topicDescription: null, _ => OperatorQueries.Recurring, hasIds: false,
         "Only the jobs whose name contains this text, ignoring case.");
 
     public static Command CreateRuns()
@@ -20,8 +18,7 @@ internal static class RecurringJobVerbs
             "runs", "Lists the retained runs of a recurring job, newest first.", "flood runs report");
         var name = command.AddArgument<string>("NAME", ArgumentArity.ExactlyOne, "The name of the job.");
         return ListVerbs.WithPaging(
-            command, parsed => (AdminQueryNames.RecurringRuns, [("job", parsed.GetValue(name))]),
-            (page, _) => LinesOfRuns(page));
+            command, parsed => (OperatorQueries.RecurringRuns, [("job", parsed.GetValue(name))]), _ => false);
     }
 
     public static Command CreateTrigger()
@@ -32,9 +29,8 @@ internal static class RecurringJobVerbs
         var node = QueryVerbs.AddNode(command, QueryVerbs.OrAddress);
         command.SetAction(async parsed =>
         {
-            using var answer = await NodeClient.ChangeAsync(
-                parsed.GetValue(node), OperatorActions.Trigger,
-                request => request.WriteString("job", parsed.GetValue(name)));
+            await NodeClient.ChangeAsync<TriggeredJson>(
+                parsed.GetValue(node), OperatorActions.Trigger, new(Job: parsed.GetValue(name)));
             Console.Out.WriteLine(TerminalSanitizer.Of(
                 $"{parsed.GetValue(name)} runs now. 'flood recurring' shows the result."));
             return ExitCodes.Done;
@@ -42,47 +38,38 @@ internal static class RecurringJobVerbs
         return command;
     }
 
-    private static IEnumerable<string> LinesOf(JsonElement page) =>
-        page.GetProperty("jobs").EnumerateArray().SelectMany(job => LinesOfJob(job).Prepend("")).Skip(1)
-            .DefaultIfEmpty("no recurring jobs");
+    public static IEnumerable<string> LinesOf(RecurringJobsJson page) =>
+        page.Jobs.SelectMany(job => LinesOfJob(job).Prepend("")).Skip(1).DefaultIfEmpty("no recurring jobs");
 
-    private static IEnumerable<string> LinesOfJob(JsonElement job)
+    public static IEnumerable<string> LinesOf(RecurringRunsJson page)
     {
-        yield return $"{Text(job, "name")}: {ScheduleOf(job)}";
-        if (job.TryGetProperty("override", out var change))
+        foreach (var (id, dueAt, status) in page.Runs)
         {
-            yield return $"  code     {ScheduleOf(job.GetProperty("registered"))}";
-            yield return $"  override {ScheduleOf(change)}, since {ZonedTime(change, "since")}";
-        }
-        if (job.TryGetProperty("changePending", out _))
-            yield return "  pending  no instance has applied the latest change of the schedule yet";
-        yield return job.GetProperty("instances").GetInt32() == 0
-            ? "  next     none, because no running instance has the job. If it has been removed: "
-                + $"flood delete-group {Text(job, "name")} --topic {Text(job, "topic")}"
-            : GroupsCommand.PauseOf(job) is { } pause ? $"  paused   {pause}"
-            : $"  next     {ZonedTime(job, "nextRun") ?? "only when it is triggered"}";
-        yield return job.TryGetProperty("lastRun", out var run)
-            ? $"  last     {ZonedTime(run, "startedAt")} on {Text(run, "node")}: {Text(run, "result")}"
-            : "  last     never";
-        if (OptionalText(job, "problem") is { } problem) yield return $"  problem  {problem}";
-    }
-
-    private static string ScheduleOf(JsonElement value) => $"{Text(value, "cron")} ({Text(value, "timeZone")})";
-
-    private static IEnumerable<string> LinesOfRuns(JsonElement page)
-    {
-        var runs = page.GetProperty("runs");
-        foreach (var run in runs.EnumerateArray())
-        {
-            var status = run.GetProperty("status");
-            yield return $"{ZonedTime(run, "dueAt") ?? "(no due time)"}  {Text(run, "id")}  "
-                + JobStatusFormatter.SummaryOf(status);
+            yield return $"{ZonedTime(dueAt) ?? "(no due time)"}  {id}  {JobStatusFormatter.SummaryOf(status)}";
             foreach (var line in JobStatusFormatter.DetailsOf(status)) yield return line;
         }
-        yield return $"{Plural.Count(runs.GetArrayLength(), "run")} found in the node's {Text(page, "source")}";
+        yield return $"{Plural.Count(page.Runs.Count, "run")} found in the node's {page.Source}";
+    }
+
+    private static IEnumerable<string> LinesOfJob(RecurringJobJson job)
+    {
+        yield return $"{job.Name}: {job.Cron} ({job.TimeZone})";
+        if (job.Override is { } change)
+        {
+            yield return $"  code     {job.Registered.Cron} ({job.Registered.TimeZone})";
+            yield return $"  override {change.Cron} ({change.TimeZone}), since {ZonedTime(change.Since)}";
+        }
+        if (job.ChangePending) yield return "  pending  no instance has applied the latest change of the schedule yet";
+        yield return job.Instances == 0
+            ? "  next     none, because no running instance has the job. If it has been removed: "
+                + $"flood delete-group {job.Name} --topic {job.Topic}"
+            : job.Pause is { } pause ? $"  paused   {GroupsCommand.PeriodOf(pause)}"
+            : $"  next     {ZonedTime(job.NextRun) ?? "only when it is triggered"}";
+        yield return job.LastRun is { } run
+            ? $"  last     {ZonedTime(run.StartedAt)} on {run.Node}: {run.Result}" : "  last     never";
+        if (job.Problem is { } problem) yield return $"  problem  {problem}";
     }
 
     /// <summary>Adds the offset to a local time, which could be mistaken for one in the job's time zone.</summary>
-    private static string? ZonedTime(JsonElement value, string name) =>
-        Time(value, name) is { } time ? $"{time} {DateTimeOffset.Now:zzz}" : null;
+    private static string? ZonedTime(string? time) => time is null ? null : $"{Time(time)} {DateTimeOffset.Now:zzz}";
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using FloodActors.Host.Output;
 using FloodActors.Host.Terminal;
 using Spectre.Console;
@@ -39,19 +40,19 @@ internal static class DemoCommand
         }
     }
 
-    private static void WriteJson(DemoResult result) => Console.Out.WriteLine(TerminalSafeJson.TextOf(json =>
+    private static void WriteJson(DemoResult result) => Console.Out.WriteLine(TerminalSafeJson.TextOf(new JsonObject
     {
-        json.WriteNumber("nodes", result.Options.Nodes);
-        json.WriteNumber("links", result.Links);
-        json.WriteString("topology", result.Options.Topology);
-        json.WriteNumber("messages", result.Options.Messages);
-        json.WriteNumber("size", result.Options.Size);
-        json.WriteNumber("delivered", result.Delivered);
-        json.WriteNumber("duplicates", result.Duplicates);
-        json.WriteNumber("transmissions", result.Transmissions);
-        json.WriteNumber("lost", result.Lost);
-        json.WriteNumber("repeated", result.Repeated);
-        json.WriteNumber("seconds", Math.Round(result.Seconds, 3));
+        ["nodes"] = result.Options.Nodes,
+        ["links"] = result.Links,
+        ["topology"] = result.Options.Topology,
+        ["messages"] = result.Options.Messages,
+        ["size"] = result.Options.Size,
+        ["delivered"] = result.Delivered,
+        ["duplicates"] = result.Duplicates,
+        ["transmissions"] = result.Transmissions,
+        ["lost"] = result.Lost,
+        ["repeated"] = result.Repeated,
+        ["seconds"] = Math.Round(result.Seconds, 3),
     }));
 
     private static void Show(DemoResult result, TerminalCapabilities terminal)

@@ -1,4 +1,5 @@
 using FloodActors.AspNetCore;
+using FloodActors.Hosting.Admin;
 using Microsoft.AspNetCore.Http;
 
 namespace FloodActors.Host.Http;
@@ -18,13 +19,8 @@ internal sealed class HealthEndpoints(NodeActorSystem node)
         {
             context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
         }
-        await HttpResponses.Json(context, json =>
-        {
-            var isIsolated = stats is { Peers: 0 };
-            json.WriteString("status", stats is null ? "unhealthy" : isIsolated ? "isolated" : "healthy");
-            if (stats is not null) json.WriteNumber("peers", stats.Peers);
-            if (stats?.Store?.Failure is { } failure) json.WriteString("store", failure);
-        });
+        var status = stats is null ? "unhealthy" : stats.Peers == 0 ? "isolated" : "healthy";
+        await HttpResponses.Json(context, new HealthJson(status, stats?.Peers, stats?.Store?.Failure));
     }
 
     /// <summary>
@@ -44,10 +40,6 @@ internal sealed class HealthEndpoints(NodeActorSystem node)
             reason = "the node does not answer";
         }
         if (reason is not null) context.Response.StatusCode = StatusCodes.Status503ServiceUnavailable;
-        await HttpResponses.Json(context, json =>
-        {
-            json.WriteString("status", reason is null ? "ready" : "not ready");
-            if (reason is not null) json.WriteString("reason", reason);
-        });
+        await HttpResponses.Json(context, new HealthJson(reason is null ? "ready" : "not ready", Reason: reason));
     }
 }

@@ -1,4 +1,5 @@
 using FloodActors.AspNetCore.Input;
+using FloodActors.Hosting.Admin;
 
 namespace FloodActors.Host.Output;
 
@@ -37,7 +38,7 @@ internal interface INodeOutput
 
     void Error(string message);
 
-    void Peers(IReadOnlyList<PeerInfo> peers);
+    void Peers(PeersJson peers);
 
     void Data(FloodData data);
 

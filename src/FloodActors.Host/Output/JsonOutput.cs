@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using FloodActors.AspNetCore.Input;
 using FloodActors.Hosting.Admin;
 
@@ -12,19 +13,19 @@ namespace FloodActors.Host.Output;
 internal sealed class JsonOutput(BufferedLineWriter sink) : INodeOutput
 {
     private readonly object _gate = new();
-    private readonly Utf8JsonWriter _json = new(Stream.Null, NodeStateJsonWriter.Options);
+    private readonly Utf8JsonWriter _json = new(Stream.Null, AdminJson.WriterOptions);
     private ArrayBufferWriter<byte> _buffer = new(4096);
 
     public void Listening(string name, string address, string joinCommand) =>
         Write(new EventJson(JsonEventNames.Listening, Name: name, Address: address));
 
-    public void StoreOpened(string path, FloodStats stats) =>
-        Write(JsonEventNames.Store, (path, stats), static (json, state) =>
-        {
-            json.WriteString("path", state.path);
-            json.WriteNumber("keys", state.stats.Keys);
-            NodeStateJsonWriter.Store(json, state.stats.Store!);
-        });
+    public void StoreOpened(string path, FloodStats stats)
+    {
+        var store = StatsJson.Of(stats)["store"]!.AsObject();
+        store.Insert(0, "path", path);
+        store.Insert(1, "keys", stats.Keys);
+        Write(JsonEventNames.Store, store);
+    }
 
     public void StoredMessage(FloodMessage message) => OnEvent(new MessageReceived(message));
 
@@ -33,12 +34,15 @@ internal sealed class JsonOutput(BufferedLineWriter sink) : INodeOutput
     public void Accepting(string address) => Write(new EventJson(JsonEventNames.Accepting, Address: address));
 
     public void Appended(OutgoingMessage message, bool isNew) =>
-        Write(JsonEventNames.Appended, (message, isNew), static (json, state) =>
+        WriteLine((message, isNew), static (json, state) =>
         {
+            json.WriteStartObject();
+            json.WriteString("event", JsonEventNames.Appended);
             json.WritePropertyName("payload");
             if (state.message.Text is { } text) json.WriteStringValue(text);
             else json.WriteRawValue(state.message.Json.Span, skipInputValidation: true);
             json.WriteBoolean("new", state.isNew);
+            json.WriteEndObject();
         });
 
     public void Rejected(string reason) => Write(new EventJson(JsonEventNames.Rejected, Reason: reason));
@@ -53,15 +57,15 @@ internal sealed class JsonOutput(BufferedLineWriter sink) : INodeOutput
     public void OnEvent(FloodEvent happened)
     {
         // Skip this node's own messages here, because the Appended method prints them in input order.
-        if (happened is MessageAppended || !NodeStateJsonWriter.IsReported(happened)) return;
-        WriteLine(happened, static (json, state) => NodeStateJsonWriter.Event(json, state));
+        if (happened is MessageAppended || !EventView.IsReported(happened)) return;
+        Write(EventView.RecordOf(happened));
     }
 
-    public void Peers(IReadOnlyList<PeerInfo> peers) => Write(JsonEventNames.Peers, peers, AdminJson.WritePeers);
+    public void Peers(PeersJson peers) => Write(peers with { Event = JsonEventNames.Peers });
 
-    public void Data(FloodData data) => Write(JsonEventNames.Data, data, NodeStateJsonWriter.Data);
+    public void Data(FloodData data) => Write(DataJson.Of(data) with { Event = JsonEventNames.Data });
 
-    public void Stats(FloodStats stats) => Write(JsonEventNames.Stats, stats, NodeStateJsonWriter.Stats);
+    public void Stats(FloodStats stats) => Write(JsonEventNames.Stats, StatsJson.Of(stats));
 
     public void Help() => Error(SlashCommands.Usage);
 
@@ -70,17 +74,13 @@ internal sealed class JsonOutput(BufferedLineWriter sink) : INodeOutput
         // There is nothing to flush, because JSON output is not rate-limited.
     }
 
-    private void Write(EventJson record) => WriteLine<object>(record, NodeStateJsonWriter.Write);
+    private void Write(object record) => WriteLine(record, AdminJson.Write);
 
-    /// <summary>Writes an event whose fields come from a writer that the HTTP API shares.</summary>
-    private void Write<T>(string name, T state, Action<Utf8JsonWriter, T> writeFields) =>
-        WriteLine((name, state, writeFields), static (json, line) =>
-        {
-            json.WriteStartObject();
-            json.WriteString("event", line.name);
-            line.writeFields(json, line.state);
-            json.WriteEndObject();
-        });
+    private void Write(string name, JsonObject fields)
+    {
+        fields.Insert(0, "event", name);
+        Write(fields);
+    }
 
     private void WriteLine<T>(T state, Action<Utf8JsonWriter, T> write)
     {

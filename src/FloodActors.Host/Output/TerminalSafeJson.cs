@@ -1,8 +1,6 @@
 using System.Buffers;
 using System.Globalization;
-using System.Runtime.InteropServices;
 using System.Text;
-using System.Text.Json;
 using FloodActors.Hosting.Admin;
 
 namespace FloodActors.Host.Output;
@@ -32,14 +30,10 @@ internal static class TerminalSafeJson
         return escaped.WrittenSpan;
     }
 
-    /// <summary>Returns the escaped JSON text of a value. Commands print JSON only in this form.</summary>
-    public static string TextOf(JsonElement value) => TextOf(JsonMarshal.GetRawUtf8Value(value));
+    /// <summary>Returns the escaped JSON text of a record of <see cref="AdminJson"/>.</summary>
+    public static string TextOf(object record) => TextOf(AdminJson.BytesOf(record).Span);
 
-    /// <summary>Returns the JSON object with the fields that <paramref name="writeFields"/> writes.</summary>
-    public static string TextOf(Action<Utf8JsonWriter> writeFields) =>
-        TextOf(NodeStateJsonWriter.ObjectOf(writeFields).Span);
-
-    /// <inheritdoc cref="TextOf(JsonElement)"/>
+    /// <summary>Returns escaped JSON text. Commands print JSON only in this form.</summary>
     public static string TextOf(ReadOnlySpan<byte> json) => Encoding.UTF8.GetString(Apply(json));
 
     private static int IndexOfUnsafe(ReadOnlySpan<byte> line)

@@ -91,7 +91,7 @@ internal sealed class TextOutput(BufferedLineWriter sink, TerminalCapabilities t
         switch (happened)
         {
             case MessageReceived or MessageUndecodable:
-                Message(NodeStateJsonWriter.MessageOf(happened)!);
+                Message(EventView.MessageOf(happened)!);
                 break;
             case SubscriberLagged lagged:
                 _skips ??= new SkippedMessageReporter(
@@ -105,7 +105,7 @@ internal sealed class TextOutput(BufferedLineWriter sink, TerminalCapabilities t
         }
     }
 
-    public void Peers(IReadOnlyList<PeerInfo> peers) => Table(
+    public void Peers(PeersJson peers) => Table(
         "peers",
         [
             new("peer", Shrinks: true),
@@ -116,9 +116,9 @@ internal sealed class TextOutput(BufferedLineWriter sink, TerminalCapabilities t
             new("received", DropPriority: 3, IsNumber: true),
             new("duplicates", DropPriority: 5, IsNumber: true),
         ],
-        peers.Select(p => new TableCell[]
+        peers.Peers.Select(p => new TableCell[]
         {
-            p.Id, NodeAddressFormatter.Of(p.Address), p.Connected ? "yes" : "no",
+            p.Peer, p.Address, p.Connected ? "yes" : "no",
             $"{p.Behind}", $"{p.Forwarded}", $"{p.Received}", $"{p.Duplicates}",
         }));
 
@@ -131,10 +131,7 @@ internal sealed class TextOutput(BufferedLineWriter sink, TerminalCapabilities t
     /// <summary>Prints a summary on a terminal, and every counter in a pipe.</summary>
     public void Stats(FloodStats stats)
     {
-        var counters = StatsJsonFields.Of(stats);
-        if (stats.Store is { } store)
-            counters =
-                counters.Concat(StatsJsonFields.OfStore(store).Select(part => ($"store.{part.Name}", part.Value)));
+        var counters = StatsJson.NumbersIn(StatsJson.Of(stats));
         if (terminal.IsTerminal)
         {
             var values = counters.ToDictionary();

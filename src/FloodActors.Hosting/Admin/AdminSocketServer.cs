@@ -1,13 +1,12 @@
-using System.Buffers;
 using System.Net.Sockets;
 using System.Text;
-using System.Text.Json;
 
 namespace FloodActors.Hosting.Admin;
 
 /// <summary>
-/// The read-only admin socket through which the CLI queries a running node. A client sends one line with the query, and
-/// receives the same JSON object as over HTTP.
+/// The read-only admin socket through which the CLI queries a running node. A client sends one line with the name
+/// of one of the <see cref="OperatorQueries"/>, and receives the same JSON object as over HTTP. A query string may
+/// follow the name, or a space and the text to find.
 /// </summary>
 internal sealed class AdminSocketServer : IAsyncDisposable
 {
@@ -91,33 +90,8 @@ internal sealed class AdminSocketServer : IAsyncDisposable
             using var timeout = CancellationTokenSource.CreateLinkedTokenSource(_end.Token);
             timeout.CancelAfter(RequestTimeout);
             var query = await ReadQuery(stream, timeout.Token).ConfigureAwait(false);
-            // Buffer the answer, because the serializer flushes synchronously and the client may not be reading.
-            var answer = new ArrayBufferWriter<byte>();
-            await using var json = new Utf8JsonWriter(answer, NodeStateJsonWriter.Options);
-            json.WriteStartObject();
-            try
-            {
-                await Write(json, query).ConfigureAwait(false);
-            }
-            catch (ArgumentException e)
-            {
-                json.WriteString("reason", ExceptionFormatter.Of(e));
-                json.WriteBoolean("invalid", true);
-            }
-            catch (KeyNotFoundException e)
-            {
-                json.WriteString("reason", e.Message);
-                json.WriteBoolean("notFound", true);
-            }
-            catch (Exception e) when (e is (InvalidOperationException and not ObjectDisposedException)
-                or FloodStoreException)
-            {
-                // The node cannot answer now, for example because its disk is full.
-                json.WriteString("reason", e.Message);
-            }
-            json.WriteEndObject();
-            await json.FlushAsync(_end.Token).ConfigureAwait(false);
-            await stream.WriteAsync(answer.WrittenMemory, _end.Token).ConfigureAwait(false);
+            var answer = await Answer(query).ConfigureAwait(false);
+            await AdminJson.WriteAsync(stream, answer, _end.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is IOException or OperationCanceledException or ObjectDisposedException)
         {
@@ -139,49 +113,31 @@ internal sealed class AdminSocketServer : IAsyncDisposable
         return null;
     }
 
-    private async Task Write(Utf8JsonWriter json, string? query)
+    /// <summary>Returns the record that answers a line. An unknown query gets an empty object.</summary>
+    private async Task<object> Answer(string? line)
     {
-        switch (query)
+        if (line is null) return new ErrorJson($"a query has at most {MaxQueryBytes} bytes.");
+        var name = line.Split('?', ' ')[0];
+        if (OperatorQueries.Find(name) is not { } query) return new ErrorJson(Reason: null);
+        var rest = line[name.Length..];
+        var parameters = new ListQuery(rest.StartsWith(' ') ? $"find={Uri.EscapeDataString(rest.Trim())}" : rest);
+        try
         {
-            case null:
-                json.WriteString("reason", $"a query has at most {MaxQueryBytes} bytes.");
-                break;
-            case AdminQueryNames.Node:
-                json.WriteString("name", _node.Name);
-                json.WriteString("address", _node.Address);
-                json.WriteString("config", _node.TlsFile);
-                json.WriteString("store", _node.StorePath);
-                json.WriteStartObject("settings");
-                foreach (var (key, value) in _node.SharedSettings) json.WriteString(key, value);
-                json.WriteEndObject();
-                break;
-            case AdminQueryNames.Peers:
-                AdminJson.WritePeers(json, await _node.Flood.PeersAsync().ConfigureAwait(false));
-                break;
-            case AdminQueryNames.Nodes:
-                AdminJson.WriteNodes(json, await _node.Flood.NodesAsync().ConfigureAwait(false));
-                break;
-            case AdminQueryNames.Groups:
-                var groups = await _node.Flood.GetGroupsAsync(_end.Token).ConfigureAwait(false);
-                AdminJson.WriteGroups(json, groups, _node.Flood.StateOf<JobCounter>());
-                break;
-            case var _ when query.Split(' ')[0] == AdminQueryNames.Topics:
-                var find = query[AdminQueryNames.Topics.Length..].Trim();
-                AdminJson.WriteTopics(json, await TopicView.ReadAsync(_node.Flood, find).ConfigureAwait(false));
-                break;
-            case var _ when query.Split('?')[0] is var name && PagedLists.ByName.TryGetValue(name, out var read):
-                (await read(_node.Flood, new ListQuery(query[name.Length..]), _end.Token).ConfigureAwait(false))(json);
-                break;
-            case var _ when query.Split('?')[0] == AdminQueryNames.JobStatus:
-                var parameters = new ListQuery(query[AdminQueryNames.JobStatus.Length..]);
-                (await JobStatusView.ReadAsync(_node.Flood, parameters, _end.Token).ConfigureAwait(false))(json);
-                break;
-            case AdminQueryNames.Stats:
-                NodeStateJsonWriter.Stats(json, await _node.Flood.StatsAsync().ConfigureAwait(false));
-                break;
-            case AdminQueryNames.Data:
-                NodeStateJsonWriter.Data(json, await _node.Flood.DataAsync().ConfigureAwait(false));
-                break;
+            return await query.ReadAsync(_node, parameters, _end.Token).ConfigureAwait(false);
+        }
+        catch (ArgumentException e)
+        {
+            return new ErrorJson(ExceptionFormatter.Of(e), Invalid: true);
+        }
+        catch (KeyNotFoundException e)
+        {
+            return new ErrorJson(e.Message, NotFound: true);
+        }
+        catch (Exception e) when (
+            e is (InvalidOperationException and not ObjectDisposedException) or FloodStoreException)
+        {
+            // The node cannot answer now, for example because its disk is full.
+            return new ErrorJson(e.Message);
         }
     }
 }

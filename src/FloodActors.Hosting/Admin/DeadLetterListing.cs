@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Globalization;
 using FloodActors.Storage;
 
 namespace FloodActors.Hosting.Admin;
@@ -16,26 +16,16 @@ internal sealed record DeadLetterListing(
 {
     private const int MaxCauses = 100;
 
-    /// <summary>
-    /// Splits the page into listings of at most this many rows. Each listing repeats the totals and the cursor.
-    /// </summary>
-    public IEnumerable<DeadLetterListing> Split(int rows) =>
-        Page.Chunk(rows).DefaultIfEmpty([]).Select(part => this with { Page = part });
-
-    /// <summary>Writes the fields into the open JSON object.</summary>
-    /// <param name="json">The writer.</param>
+    /// <summary>Describes the listing for a client.</summary>
     /// <param name="maxPayloadBytes">The limit beyond which a payload is truncated.</param>
     /// <param name="isForCli">Selects the CLI's form, which has positions and writes times with an offset.</param>
-    public void WriteTo(Utf8JsonWriter json, int maxPayloadBytes, bool isForCli = false)
+    public DeadLettersJson ToJson(int maxPayloadBytes, bool isForCli = false)
     {
-        json.WriteNumber("total", Total);
-        NodeStateJsonWriter.Rows(json, "deadLetters", Page.Select(row => RowOf(row.Summary, row.Message)));
-        json.WriteNumber("matches", Matches.Count);
-        json.WriteNumber("unsearched", Unsearched);
-        json.WriteString("next", Next);
-        NodeStateJsonWriter.Rows(json, "causes", Causes.Take(MaxCauses)
-            .Select(cause => new DeadLetterCauseJson(DeadLetterGrouping.IdOf(cause.Label), cause.Label, cause.Count)));
-        json.WriteNumber("otherCauses", Math.Max(0, Causes.Count - MaxCauses));
+        var causes = Causes.Take(MaxCauses)
+            .Select(cause => new DeadLetterCauseJson(DeadLetterGrouping.IdOf(cause.Label), cause.Label, cause.Count));
+        return new(
+            Total, [.. Page.Select(row => RowOf(row.Summary, row.Message))], Matches.Count, Unsearched, Next,
+            [.. causes], Math.Max(0, Causes.Count - MaxCauses));
 
         DeadLetterJson RowOf(DeadLetterSummary dead, FloodMessage message)
         {
@@ -48,6 +38,8 @@ internal sealed record DeadLetterListing(
                 described.TraceId, DeadLetterReason.InnerErrorOf(dead.StoredReason));
         }
 
-        object TimeOf(DateTimeOffset time) => isForCli ? time : (object)time.UtcDateTime;
+        string TimeOf(DateTimeOffset time) => isForCli
+            ? time.ToString("yyyy-MM-ddTHH:mm:ss.FFFFFFFzzz", CultureInfo.InvariantCulture)
+            : time.ToUniversalTime().ToString("yyyy-MM-ddTHH:mm:ss.FFFFFFF'Z'", CultureInfo.InvariantCulture);
     }
 }

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using FloodActors.Storage;
 
 namespace FloodActors.Hosting.Admin;
@@ -17,7 +16,7 @@ internal static class HistoryView
     private const int MaxBytesPerRead = 1 << 20;
     private const int FirstWindow = 256;
 
-    public static async Task<Action<Utf8JsonWriter>> ReadAsync(
+    public static async Task<HistoryJson> ReadAsync(
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var (id, find) = (query.MessageId, query.Find);
@@ -36,14 +35,10 @@ internal static class HistoryView
             reader, range, id is null ? query.Limit : 1, Matches, cancellation).ConfigureAwait(false);
         var oldest = await FirstFromAsync(reached).ConfigureAwait(false);
         var isDone = reached <= first || (id is not null && found.Count > 0);
-        return json =>
-        {
-            NodeStateJsonWriter.Rows(json, "messages", found.Select(one => MessageJson.Of(one, query.PayloadBytes)));
-            json.WriteString("next", isDone ? null : reached.ToString(CultureInfo.InvariantCulture));
-            json.WriteNumber("scanned", range.Before - reached);
-            json.WriteString("scannedTo", AdminJson.Time(oldest?.Received));
-            json.WriteString("source", SourceOf(flood));
-        };
+        return new(
+            found.ConvertAll(one => MessageJson.Of(one, query.PayloadBytes)),
+            isDone ? null : reached.ToString(CultureInfo.InvariantCulture), range.Before - reached,
+            AdminJson.Time(oldest?.Received), SourceOf(flood));
 
         bool Matches(FloodMessage message) => !ReservedTopics.Has(message.Header)
             && (id is null ? MessageSearch.MatchesAnyPart(message, find) : message.Id == id);

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using FloodActors.Jobs;
 
 namespace FloodActors.Hosting.Admin;
@@ -10,23 +9,22 @@ internal static class JobListView
     private static readonly byte[] AnyTopicHeader = MessageHeader.Create(default, TopicCodecAndKey.Of("any", "any"));
 
     /// <summary>Lists the running jobs, oldest first, and then those that wait for another attempt.</summary>
-    public static Task<Action<Utf8JsonWriter>> ReadAsync(
-        Flood flood, ListQuery query, CancellationToken cancellation) =>
-        ReadAsync(flood, query, includesRunning: true, "jobs", (job, message) => new JobJson(
-            job.Group, job.Topic, job.Id, job.IsRunning ? JobState.Running : JobState.Retrying, job.Node, job.Attempts,
-            job.IsPostponed, job.Error, AdminJson.Time(job.IsRunning ? job.NextTry : null),
-            AdminJson.Time(job.IsRunning ? null : job.NextTry), message), cancellation);
+    public static Task<JobsJson> ReadAsync(Flood flood, ListQuery query, CancellationToken cancellation) =>
+        ReadAsync(flood, query, includesRunning: true, cancellation);
 
     /// <summary>Lists only the jobs that wait for another attempt.</summary>
-    public static Task<Action<Utf8JsonWriter>> ReadRetryingAsync(
-        Flood flood, ListQuery query, CancellationToken cancellation) =>
-        ReadAsync(flood, query, includesRunning: false, "retrying", (job, message) => new RetryingJson(
-            job.Group, job.Topic, job.Id, job.Node, job.Attempts, job.IsPostponed, job.Error,
-            AdminJson.Time(job.NextTry), message), cancellation);
+    public static async Task<RetryingJobsJson> ReadRetryingAsync(
+        Flood flood, ListQuery query, CancellationToken cancellation)
+    {
+        var page = await ReadAsync(flood, query, includesRunning: false, cancellation).ConfigureAwait(false);
+        var rows = page.Jobs.Select(job => new RetryingJson(
+            job.Group, job.Topic, job.Id, job.Node, job.Attempts, job.Postponed, job.Error, job.NextAttemptAt,
+            job.Message));
+        return new([.. rows], page.Total, page.Next, page.Incomplete);
+    }
 
-    private static async Task<Action<Utf8JsonWriter>> ReadAsync(
-        Flood flood, ListQuery query, bool includesRunning, string field, Func<RetryingJob, ContentJson?, object> rowOf,
-        CancellationToken cancellation)
+    private static async Task<JobsJson> ReadAsync(
+        Flood flood, ListQuery query, bool includesRunning, CancellationToken cancellation)
     {
         var question = new RetryingQuestion(
             query.Limit, query.Find, query.After, query.Topic, query["group"], query.MessageId?.ToString())
@@ -35,14 +33,13 @@ internal static class JobListView
         };
         var found = await RetryingJobCollector.CollectAsync(flood, question, cancellation).ConfigureAwait(false);
         var (jobs, next) = query.PageOf(found.Jobs, job => job.Key);
-        return json =>
-        {
-            NodeStateJsonWriter.Rows(json, field, jobs.Select(
-                job => rowOf(job, job.Message is { } message ? ContentOf(flood, message) : null)));
-            json.WriteNumber("total", found.Total);
-            json.WriteString("next", next ?? (found.EndKey is { } key ? ListQuery.CursorOf(key) : null));
-            NodeStateJsonWriter.Rows(json, "incomplete", found.Omissions);
-        };
+        var rows = jobs.ConvertAll(job => new JobJson(
+            job.Group, job.Topic, job.Id, job.IsRunning ? JobState.Running : JobState.Retrying, job.Node, job.Attempts,
+            job.IsPostponed, job.Error, AdminJson.Time(job.IsRunning ? job.NextTry : null),
+            AdminJson.Time(job.IsRunning ? null : job.NextTry),
+            job.Message is { } message ? ContentOf(flood, message) : null));
+        next ??= found.EndKey is { } key ? ListQuery.CursorOf(key) : null;
+        return new(rows, found.Total, next, [.. found.Omissions]);
     }
 
     private static ContentJson ContentOf(Flood flood, MessageExcerpt message)

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using FloodActors.Jobs;
 
 namespace FloodActors.Hosting.Admin;
@@ -7,10 +6,10 @@ namespace FloodActors.Hosting.Admin;
 internal static class JobStatusView
 {
     /// <summary>
-    /// Looks up the message whose id is in the query, and returns a function that writes its <see cref="JobStatus"/> as
-    /// JSON fields. If no message has that id, the status reports an unknown state; the method does not throw.
+    /// Looks up the message whose id is in the query. If no message has that id, the status reports an unknown state;
+    /// the method does not throw.
     /// </summary>
-    public static async Task<Action<Utf8JsonWriter>> ReadAsync(
+    public static async Task<JobStatusJson> ReadAsync(
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var id = query.MessageId ?? throw new ArgumentException("\"id\" is missing. Pass the id of a message.");
@@ -20,11 +19,8 @@ internal static class JobStatusView
         // because JobLogSearcher has cached the position during GetStatusAsync.
         var logged = status.PublishedAt is null || flood.Settings.StorePath.Length == 0
             ? null : await JobLogSearcher.Of(flood).FindAsync(id, cancellation).ConfigureAwait(false);
-        return json =>
-        {
-            json.WriteString("id", id.ToString());
-            if (logged is not null) json.WriteNumber("position", logged.Position);
-            NodeStateJsonWriter.Fields(json, status, JobJsonContext.Default.JobStatus);
-        };
+        return new(
+            id.ToString(), logged?.Position, status.State, status.HasEnded, status.Topic, status.PublishedAt,
+            status.DueAt, status.Groups, status.Note);
     }
 }

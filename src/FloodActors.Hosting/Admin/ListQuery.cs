@@ -6,7 +6,7 @@ using System.Web;
 
 namespace FloodActors.Hosting.Admin;
 
-/// <summary>The parameters of a paged list. An invalid one throws an <see cref="ArgumentException"/>.</summary>
+/// <summary>The parameters of a query. An invalid one throws an <see cref="ArgumentException"/>.</summary>
 /// <param name="queryString">The query string of a URL.</param>
 internal sealed class ListQuery(string queryString)
 {

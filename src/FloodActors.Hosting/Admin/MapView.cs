@@ -1,4 +1,3 @@
-using System.Text.Json;
 using FloodActors.Topics;
 
 namespace FloodActors.Hosting.Admin;
@@ -6,7 +5,20 @@ namespace FloodActors.Hosting.Admin;
 /// <summary>Lists the application's maps and their values. The node's key quota bounds the work.</summary>
 internal static class MapView
 {
-    public static async Task<Action<Utf8JsonWriter>> ReadMapsAsync(
+    /// <summary>The number of values of all maps that the dashboard shows at once.</summary>
+    public const int MaxValues = 500;
+
+    /// <summary>Returns the first values of any map whose key or topic contains a text.</summary>
+    public static async Task<ValuesJson> FindValuesAsync(Flood flood, ListQuery query, CancellationToken cancellation)
+    {
+        var (find, data) = (query.Find, await flood.DataAsync().WaitAsync(cancellation).ConfigureAwait(false));
+        return new([.. data.Latest.Where(value => !value.IsRemoval && (IsIn(value.Topic) || IsIn(value.Key)))
+            .Take(MaxValues).Select(value => MessageJson.EventOf(value, ListQuery.MaxPayloadBytes))]);
+
+        bool IsIn(string? name) => name?.Contains(find, StringComparison.OrdinalIgnoreCase) == true;
+    }
+
+    public static async Task<MapsJson> ReadMapsAsync(
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var open = await flood.FindOpenMapsAsync().WaitAsync(cancellation).ConfigureAwait(false);
@@ -18,17 +30,13 @@ internal static class MapView
         var found = keys.Keys.Union(open.Select(copies => copies.Key))
             .Where(name => name.Contains(query.Find, StringComparison.OrdinalIgnoreCase)).ToList();
         var (names, next) = query.PageOf(found, name => name);
-        return json =>
-        {
-            AdminJson.WriteMaps(json, names.Select(name => new MapJson(
-                name, keys.GetValueOrDefault(name), CountUndecodable(open[name]),
-                open[name].FirstOrDefault()?.ValueType.Name)));
-            json.WriteNumber("matches", found.Count);
-            json.WriteString("next", next);
-        };
+        var maps = names.ConvertAll(name => new MapJson(
+            name, keys.GetValueOrDefault(name), CountUndecodable(open[name]),
+            open[name].FirstOrDefault()?.ValueType.Name));
+        return new(maps, found.Count, next);
     }
 
-    public static async Task<Action<Utf8JsonWriter>> ReadValuesAsync(
+    public static async Task<MapValuesJson> ReadValuesAsync(
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var topic = query.Topic ?? throw new ArgumentException("\"topic\" must name a map.");
@@ -39,15 +47,9 @@ internal static class MapView
         var found = Array.FindAll(all, value => (key is null || value.Key == key)
             && (!onlyUndecodable || ErrorOf(value) is not null) && MessageSearch.MatchesAnyPart(value, find));
         var (values, next) = query.PageOf(found, value => value.Key!);
-        return json =>
-        {
-            var maxBytes = key is null ? ListQuery.MaxPayloadBytes : int.MaxValue;
-            NodeStateJsonWriter.Rows(
-                json, "values", values.Select(one => MessageJson.Of(one, maxBytes) with { Error = ErrorOf(one) }));
-            json.WriteNumber("total", all.Length);
-            json.WriteNumber("matches", found.Length);
-            json.WriteString("next", next);
-        };
+        var maxBytes = key is null ? ListQuery.MaxPayloadBytes : int.MaxValue;
+        var rows = values.ConvertAll(one => MessageJson.Of(one, maxBytes) with { Error = ErrorOf(one) });
+        return new(rows, all.Length, found.Length, next);
 
         string? ErrorOf(FloodMessage value) =>
             copies.Select(map => map.Undecodable.GetValueOrDefault(value.Key!)).FirstOrDefault(why => why is not null);

@@ -4,15 +4,6 @@ using FloodActors.Jobs;
 
 namespace FloodActors.Hosting.Admin;
 
-/// <summary>The result of one of the <see cref="OperatorActions"/>.</summary>
-/// <param name="Write">Writes the result into an open JSON object.</param>
-/// <param name="Outcome">
-/// The outcome from which the HTTP API derives its status code. Only the actions that cancel or retry a job pass a
-/// value other than the default.
-/// </param>
-internal sealed record OperatorActionResult(
-    Action<Utf8JsonWriter> Write, JobCommandOutcome Outcome = JobCommandOutcome.Applied);
-
 /// <summary>
 /// The changes that the HTTP API and the CLI share. Each is named by its route below <c>/api</c>. The admin socket does
 /// not offer them, because applications enable it on the promise that it is read-only.
@@ -34,26 +25,22 @@ internal static class OperatorActions
 
     /// <summary>
     /// Runs the named action, such as <see cref="Pause"/>. The request is a JSON object with that action's
-    /// <see cref="Fields"/>.
+    /// <see cref="Fields"/>. The result is a record of <see cref="AdminJson"/>.
     /// </summary>
     /// <exception cref="ArgumentException">The request is invalid.</exception>
     /// <exception cref="KeyNotFoundException">The group or recurring job is unknown.</exception>
-    public static async Task<OperatorActionResult> RunAsync(Flood flood, string action, ReadOnlyMemory<byte> request)
+    public static async Task<object> RunAsync(Flood flood, string action, ReadOnlyMemory<byte> request)
     {
         var fields = Parse(action, request.Span);
         if (action == Cancel)
         {
             var wasWaiting = await CancelAsync(flood, Required("topic"), Required("id")).ConfigureAwait(false);
-            return new(json => json.WriteBoolean("cancelled", wasWaiting));
+            return new CancelledJson(wasWaiting);
         }
         if (action == Trigger)
         {
             var run = await RecurringJobCommands.TriggerAsync(flood, Required("job"), default).ConfigureAwait(false);
-            return new(json =>
-            {
-                json.WriteString("dueAt", AdminJson.Time(run.DueAt));
-                json.WriteString("id", run.Id.ToString());
-            });
+            return new TriggeredJson(AdminJson.Time(run.DueAt), run.Id.ToString());
         }
         if (action is CancelJob or RetryJob)
         {
@@ -68,7 +55,7 @@ internal static class OperatorActions
         var result = action == Pause
             ? await flood.PauseGroupAsync(group, duration, topic).ConfigureAwait(false)
             : await flood.ResumeGroupAsync(group, topic).ConfigureAwait(false);
-        return new(json => AdminJson.WritePauseResult(json, result));
+        return new PauseResultJson(GroupsJson.Of(result.Groups).Groups, Unsupported: [], result.UnconfirmedMembers);
 
         string Required(string name) => fields.GetValueOrDefault(name) is { Length: > 0 } value
             ? value : throw new ArgumentException($"\"{name}\" is missing. {UsageOf(action)}");
@@ -93,14 +80,12 @@ internal static class OperatorActions
     /// error's text could reveal the message's content, and a dashboard can be configured to allow these commands while
     /// it forbids reading messages.
     /// </summary>
-    private static OperatorActionResult Describe(JobCommandResult result)
+    private static JobCommandJson Describe(JobCommandResult result)
     {
         var hasFailed = result.Outcome is JobCommandOutcome.NotFound or JobCommandOutcome.Unchanged;
-        var fields = new JobCommandJson(
+        return new(
             result.Outcome, result.Description, result.Status?.Group, result.Status?.State, result.UnconfirmedMembers,
             hasFailed ? result.Description : null);
-        return new(
-            json => NodeStateJsonWriter.Fields(json, fields, EventJsonContext.Default.JobCommandJson), result.Outcome);
     }
 
     /// <summary>

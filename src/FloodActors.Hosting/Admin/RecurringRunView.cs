@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using System.Text.Json;
 using FloodActors.Groups;
 using FloodActors.Jobs;
 using FloodActors.Storage;
@@ -14,7 +13,7 @@ namespace FloodActors.Hosting.Admin;
 internal static class RecurringRunView
 {
     /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
-    public static async Task<Action<Utf8JsonWriter>> ReadAsync(
+    public static async Task<RecurringRunsJson> ReadAsync(
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var name = query["job"] ?? throw new ArgumentException("\"job\" is missing. Pass a recurring job's name.");
@@ -32,12 +31,8 @@ internal static class RecurringRunView
         // job's consumer group, and may have to wait for a member that does not answer. In sequence, those waits would
         // add up.
         var runs = await Task.WhenAll(found.Select(DescribeAsync)).ConfigureAwait(false);
-        return json =>
-        {
-            NodeStateJsonWriter.Rows(json, "runs", runs);
-            json.WriteString("next", reached <= first ? null : reached.ToString(CultureInfo.InvariantCulture));
-            json.WriteString("source", HistoryView.SourceOf(flood));
-        };
+        var next = reached <= first ? null : reached.ToString(CultureInfo.InvariantCulture);
+        return new(runs, next, HistoryView.SourceOf(flood));
 
         async Task<RecurringRunJson> DescribeAsync(FloodMessage message)
         {

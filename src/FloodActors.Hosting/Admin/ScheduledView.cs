@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Text.Json;
 using FloodActors.ScheduledMessages;
 
 namespace FloodActors.Hosting.Admin;
@@ -10,7 +9,7 @@ internal static class ScheduledView
     /// <summary>A search ends its page after this many bytes of messages.</summary>
     private const int MaxSearchedBytes = 32 << 20;
 
-    public static async Task<Action<Utf8JsonWriter>> ReadAsync(
+    public static async Task<ScheduleJson> ReadAsync(
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var (find, limit, after) = (query.Find, query.Limit, query.After);
@@ -19,16 +18,10 @@ internal static class ScheduledView
             all.SkipWhile(one => string.CompareOrdinal(KeyOf(one), after) <= 0), one => ListQuery.CursorOf(KeyOf(one)),
             limit, Matches, (one => one.Header.Length + one.Body.Length, MaxSearchedBytes));
         var problem = await FindProblemAsync(flood).WaitAsync(cancellation).ConfigureAwait(false);
-        return json =>
-        {
-            NodeStateJsonWriter.Rows(json, "scheduled", page.Rows.Select(one => new ScheduledJson(
-                one.Topic, one.Id, AdminJson.Time(one.DueAt), one.Error,
-                ContentJson.Of(MessageJson.Of(PreviewOf(one), query.PayloadBytes)))));
-            json.WriteNumber("total", all.Count);
-            json.WriteString("next", page.Next);
-            json.WriteNumber("scanned", page.Scanned);
-            json.WriteString("problem", problem);
-        };
+        var rows = page.Rows.ConvertAll(one => new ScheduledJson(
+            one.Topic, one.Id, AdminJson.Time(one.DueAt), one.Error,
+            ContentJson.Of(MessageJson.Of(PreviewOf(one), query.PayloadBytes))));
+        return new(rows, all.Count, page.Next, page.Scanned, problem);
 
         FloodMessage PreviewOf(ScheduledMessage one) => flood.Preview(one.Kind, one.Header.ToArray(), one.Body);
 

@@ -7,18 +7,15 @@ namespace FloodActors.Hosting.Admin;
 /// <summary>
 /// Joins a node's topic counters with its subscribers and group members. The node's thread only copies its figures.
 /// </summary>
-/// <param name="Total">The number of topics and patterns that were found, of which a limited number is listed.</param>
-/// <param name="Untracked">See <see cref="TopicCounters.Untracked"/>.</param>
-/// <param name="Topics">The listed topics and patterns.</param>
-internal sealed record TopicView(int Total, long Untracked, IReadOnlyList<TopicJson> Topics)
+internal static class TopicView
 {
     private const int MaxTopics = 500;
     private const int MaxSubscribers = 20;
 
     /// <summary>Lists the topics and patterns whose name contains a text, ignoring case.</summary>
-    public static async Task<TopicView> ReadAsync(Flood flood, string find)
+    public static async Task<TopicsJson> ReadAsync(Flood flood, ListQuery query, CancellationToken cancellation)
     {
-        var (traffic, untracked, sinks) = await flood.ReadTopicsAsync().ConfigureAwait(false);
+        var (traffic, untracked, sinks) = await flood.ReadTopicsAsync().WaitAsync(cancellation).ConfigureAwait(false);
         var rows = new Dictionary<string, Row>();
         var patterns = new SubjectTrie();
         foreach (var (sink, due) in sinks)
@@ -42,13 +39,13 @@ internal sealed record TopicView(int Total, long Untracked, IReadOnlyList<TopicJ
             row.Patterns.AddRange(matches.Select(match => Encoding.UTF8.GetString(match.Name)));
             foreach (var name in row.Patterns.Union([topic.Topic])) rows[name].Traffic.Add(topic);
         }
-        var found = rows.Where(row => row.Key.Contains(find, StringComparison.OrdinalIgnoreCase))
+        var found = rows.Where(row => row.Key.Contains(query.Find, StringComparison.OrdinalIgnoreCase))
             .Select(row => row.Value.ToJson(row.Key, hasAllTopicSubscriber)).ToList();
         // Subscribed topics are chosen first, because a node also sees the topics that only other nodes subscribe to.
         var listed = found.OrderBy(topic => topic.SubscriberCount == 0).ThenBy(topic => topic.Problem is null)
             .ThenByDescending(topic => topic.Messages).Take(MaxTopics)
             .OrderBy(topic => topic.Problem is null).ThenBy(topic => topic.Topic, StringComparer.OrdinalIgnoreCase);
-        return new TopicView(found.Count, untracked, [.. listed]);
+        return new(found.Count, untracked, [.. listed]);
 
         Row RowOf(string name) => rows.TryGetValue(name, out var row) ? row : rows[name] = new Row([], [], []);
     }
@@ -65,8 +62,8 @@ internal sealed record TopicView(int Total, long Untracked, IReadOnlyList<TopicJ
                 Math.Round(Traffic.Sum(topic => topic.PerSecond), 1),
                 AdminJson.Time(Traffic.Count == 0 ? null : new(Traffic.Max(topic => topic.LastTicks), TimeSpan.Zero)),
                 !isSubscribed ? "no-subscriber" : !hasMessages ? "no-messages" : null, Patterns, Subscribers.Count,
-                Subscribers.OrderByDescending(one => (one.Failed, one.Waiting)).Take(MaxSubscribers)
-                    .OrderBy(one => one.Name, StringComparer.Ordinal));
+                [.. Subscribers.OrderByDescending(one => (one.Failed, one.Waiting)).Take(MaxSubscribers)
+                    .OrderBy(one => one.Name, StringComparer.Ordinal)]);
         }
     }
 }

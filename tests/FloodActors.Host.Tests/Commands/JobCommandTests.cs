@@ -2,6 +2,7 @@ using System.Text.Json;
 using System.Text.RegularExpressions;
 using FloodActors.AspNetCore;
 using FloodActors.Host.Commands;
+using FloodActors.Hosting.Admin;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
@@ -37,7 +38,7 @@ public sealed class JobCommandTests : LocalApplicationTestBase
     [Fact]
     public void Pause_names_the_members_that_have_not_confirmed_it() => Assert.Contains(
         "on slow has not confirmed",
-        Assert.Single(JobVerbs.LinesOf(JsonElement.Parse("""{"groups":[],"unconfirmed":["slow"]}"""))));
+        Assert.Single(JobVerbs.LinesOf(new PauseResultJson([], [], Unconfirmed: ["slow"]))));
 
     [Fact]
     public async Task Scheduled_message_is_listed_until_it_is_cancelled()
@@ -139,8 +140,8 @@ public sealed class JobCommandTests : LocalApplicationTestBase
 
         foreach (var action in (string[])["jobs/cancel", "jobs/retry"])
         {
-            using var answer = await NodeClient.QueryAsync("shop", $"{action}?id={id}");
-            Assert.Equal("{}", answer.RootElement.GetRawText());
+            var answer = await LocalNodeFinder.QueryAsync(Assert.Single(AdminSocketPaths.All), $"{action}?id={id}");
+            Assert.Equal("{}"u8, answer.Span);
         }
 
         Assert.Matches(@"billing: running on shop since [^,]+, attempt 1\s*$", await Run("job", $"{id}"));

@@ -179,9 +179,9 @@ public sealed class HttpTests
     public void Stats_output_covers_every_property_of_FloodStats()
     {
         string[] others = ["isCaughtUp", "rejected", "store"]; // not numbers, so they are written separately
-        var reported = StatsJsonFields.Of(new FloodStats()).Select(stat => stat.Name).Concat(others);
+        var reported = StatsJson.NumbersIn(StatsJson.Of(new FloodStats())).Select(stat => stat.Name).Concat(others);
         Assert.Equal(
-            typeof(FloodStats).GetProperties().Select(property => StatsJsonFields.NameOf(property.Name)).Order(),
+            typeof(FloodStats).GetProperties().Select(property => StatsJson.NameOf(property.Name)).Order(),
             reported.Order());
     }
 

@@ -10,7 +10,7 @@ public sealed class StatsSummaryTests
     [Fact]
     public void Stats_table_contains_every_counter_once()
     {
-        var shown = StatsJsonFields.Of(new FloodStats()).Select(stat => stat.Name).ToList();
+        var shown = StatsJson.NumbersIn(StatsJson.Of(new FloodStats())).Select(stat => stat.Name).ToList();
         Assert.Equal(shown.Count, shown.Distinct().Count());
         foreach (var counter in CounterInfo.All)
             Assert.Contains(JsonNamingPolicy.CamelCase.ConvertName(counter.Name), shown);

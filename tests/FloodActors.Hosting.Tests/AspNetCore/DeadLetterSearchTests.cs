@@ -184,7 +184,7 @@ public sealed class DeadLetterSearchTests : IAsyncLifetime
         var second = await (search with { Cursor = first.Next }).ListAsync(queue);
 
         Assert.Equal((0, 1), (first.Causes.Count, first.Unsearched));
-        var written = NodeStateJsonWriter.ObjectOf(json => second.WriteTo(json, int.MaxValue));
+        var written = AdminJson.BytesOf(second.ToJson(int.MaxValue));
         Assert.Equal([1], IdsOf(JsonElement.Parse(written.Span)));
         Assert.Null(second.Next);
         Assert.Equal((0, 1), await search.ChangeAsync(queue, discards: true));

@@ -196,14 +196,7 @@ public sealed class TypeGuessTests : EventTypeTest
         async () =>
         {
             if (await flood.GetGroupsAsync() is not [{ Lag: 0 }] groups) return false;
-            using var stream = new MemoryStream();
-            await using (var json = new Utf8JsonWriter(stream))
-            {
-                json.WriteStartObject();
-                AdminJson.WriteGroups(json, groups);
-                json.WriteEndObject();
-            }
-            var group = JsonElement.Parse(stream.ToArray()).GetProperty("groups")[0];
+            var group = JsonElement.Parse(AdminJson.BytesOf(GroupsJson.Of(groups)).Span).GetProperty("groups")[0];
             return (group.TryGetProperty("passedOverByGuess", out var shown) ? shown.GetInt64() : 0) == count;
         },
         $"the group has passed over {count} messages on a guess");

@@ -42,8 +42,8 @@ public abstract class RecurringJobTest : InFolder, IAsyncLifetime
     /// <summary>Returns the jobs as the dashboard and the CLI get them.</summary>
     protected static async Task<List<JsonElement>> ListAsync(IHost host, string query = "")
     {
-        var write = await PagedLists.ByName["recurring"](FloodOf(host), new ListQuery(query), default);
-        return [.. JsonElement.Parse(NodeStateJsonWriter.ObjectOf(write).Span).GetProperty("jobs").EnumerateArray()];
+        var page = await RecurringJobView.ReadAsync(FloodOf(host), new ListQuery(query), default);
+        return [.. JsonElement.Parse(AdminJson.BytesOf(page).Span).GetProperty("jobs").EnumerateArray()];
     }
 
     protected static async Task<string?> ResultAsync(IHost host) =>

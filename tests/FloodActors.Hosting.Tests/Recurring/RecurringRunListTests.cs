@@ -47,7 +47,7 @@ public sealed class RecurringRunListTests : RecurringJobTest
 
     private async Task<JsonElement> PageAsync(IHost host, string query = "")
     {
-        var write = await PagedLists.ByName["recurring/runs"](FloodOf(host), new($"job={Name}&{query}"), default);
-        return JsonElement.Parse(NodeStateJsonWriter.ObjectOf(write).Span);
+        var page = await RecurringRunView.ReadAsync(FloodOf(host), new($"job={Name}&{query}"), default);
+        return JsonElement.Parse(AdminJson.BytesOf(page).Span);
     }
 }

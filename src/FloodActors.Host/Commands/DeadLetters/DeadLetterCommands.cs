@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text.Json.Nodes;
 using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
 
@@ -20,12 +20,8 @@ internal static class DeadLetterCommands
             foreach (var (name, topic, count) in await selection.QueuesAsync())
             {
                 Console.Out.WriteLine(json
-                    ? TerminalSafeJson.TextOf(fields =>
-                    {
-                        fields.WriteString("subscriber", name);
-                        fields.WriteString("listensTo", topic);
-                        fields.WriteNumber("setAside", count);
-                    })
+                    ? TerminalSafeJson.TextOf(
+                        new JsonObject { ["subscriber"] = name, ["listensTo"] = topic, ["setAside"] = count })
                     : TerminalSanitizer.Of($"{count,8}  {name}{(topic is null ? "" : $" --topic {topic}")}"));
             }
             return ExitCodes.Done;
@@ -33,7 +29,7 @@ internal static class DeadLetterCommands
         selection = await selection.WithTopicAsync();
         var (omissions, isDetailed) = (new HashSet<string>(), selection.Search.Ids is not null);
         var all = (await selection.ListAsync(omission => omissions.Add(omission)))
-            .SelectMany(page => page.GetProperty("deadLetters").EnumerateArray()).ToList();
+            .SelectMany(page => page.DeadLetters).ToList();
         foreach (var omission in omissions) Warn(omission);
         if (all.Count + omissions.Count == 0 && !json) throw await NothingFound(selection);
         foreach (var dead in all)
@@ -49,14 +45,14 @@ internal static class DeadLetterCommands
         var counts = selection.Search with { Limit = 0, IsNewestFirst = true };
         selection = await (selection with { Search = counts }).WithTopicAsync();
         var page = (await selection.ListAsync(Warn))[0];
-        WarnOfUnsearched(page.GetProperty("unsearched").GetInt32());
-        if (page.GetProperty("matches").GetInt32() == 0 && !json) throw await NothingFound(selection);
-        foreach (var cause in page.GetProperty("causes").EnumerateArray())
+        WarnOfUnsearched(page.Unsearched);
+        if (page.Matches == 0 && !json) throw await NothingFound(selection);
+        foreach (var cause in page.Causes)
         {
-            Console.Out.WriteLine(json ? TerminalSafeJson.TextOf(cause) : TerminalSanitizer.Of(
-                $"{cause.GetProperty("count"),8}  {cause.GetProperty("cause")}  {cause.GetProperty("label")}"));
+            Console.Out.WriteLine(json ? TerminalSafeJson.TextOf(cause)
+                : TerminalSanitizer.Of($"{cause.Count,8}  {cause.Cause}  {cause.Label}"));
         }
-        if (page.GetProperty("otherCauses").GetInt32() is > 0 and var others)
+        if (page.OtherCauses is > 0 and var others)
             Warn($"The list omits {Plural.Count(others, "rarer cause")}: narrow it with --find.");
         return ExitCodes.Done;
     }
@@ -98,27 +94,21 @@ internal static class DeadLetterCommands
             + "machine, without a URL.");
     }
 
-    private static string TextOf(JsonElement dead, bool isDetailed)
+    private static string TextOf(DeadLetterJson dead, bool isDetailed)
     {
-        var payload = dead.GetProperty("message").GetProperty("payload").GetRawText();
-        var tried = dead.GetProperty("attempts").GetInt32() switch
+        var payload = HumanFormat.Truncate($"{dead.Message.Payload}", isDetailed ? int.MaxValue : PayloadColumns);
+        var tried = dead.Attempts switch
         {
             0 => "unreadable",
             1 => "tried once",
             var attempts => $"tried {attempts} times",
         };
-        if (!isDetailed) payload = HumanFormat.Truncate(payload, PayloadColumns);
-        var failedAt = dead.GetProperty("lastFailure");
-        var inner = dead.TryGetProperty("innerError", out var error) ? $" ---> {error}" : "";
         var text = TerminalSanitizer.Of(
-            $"{HumanFormat.Time(failedAt.GetDateTimeOffset(), DateTimeOffset.Now)}  "
-            + $"{dead.GetProperty("id")}  {tried}, payload {payload}: {dead.GetProperty("reason")}{inner}");
-        if (Detail("exception") is { } exception) text += $"\n{TerminalSanitizer.Lines(exception)}";
-        if (Detail("traceId") is { } trace) text += $"\nTrace id: {TerminalSanitizer.Of(trace)}";
+            $"{JsonFieldFormatter.Time(dead.LastFailure)}  {dead.Id}  {tried}, payload {payload}: {dead.Reason}"
+            + (dead.InnerError is { } inner ? $" ---> {inner}" : ""));
+        if (isDetailed && dead.Exception is { } exception) text += $"\n{TerminalSanitizer.Lines(exception)}";
+        if (isDetailed && dead.TraceId is { } trace) text += $"\nTrace id: {TerminalSanitizer.Of(trace)}";
         return text;
-
-        string? Detail(string name) =>
-            isDetailed && dead.TryGetProperty(name, out var value) ? value.GetString() : null;
     }
 
     /// <summary>Builds the error for an empty result. The same name may have messages under other topics.</summary>

@@ -1,6 +1,3 @@
-using System.Text.Json;
-using System.Text.Json.Nodes;
-using FloodActors.AspNetCore;
 using FloodActors.Hosting.Admin;
 
 namespace FloodActors.Host.Commands;
@@ -17,8 +14,6 @@ namespace FloodActors.Host.Commands;
 internal sealed record DeadLetterSelection(
     string? Store, string? Node, string? Name, string? Topic, DeadLetterSearch Search)
 {
-    private const int LocalPageSize = 1_000;
-
     /// <summary>This many ids fit in the body of one HTTP request.</summary>
     private const int IdsPerRequest = 100;
 
@@ -60,16 +55,20 @@ internal sealed record DeadLetterSelection(
             [.. queues.Where(queue => queue.Name == Name && queue.Count > 0).Select(queue => queue.Topic)];
     }
 
-    /// <summary>Returns the pages of the listing, as <see cref="DeadLetterListing"/> writes them.</summary>
+    /// <summary>Returns the pages of the listing.</summary>
     /// <param name="onOmitted">Called with a description of dead letters that cannot be listed.</param>
-    public async Task<List<JsonElement>> ListAsync(Action<string> onOmitted)
+    public async Task<List<DeadLettersJson>> ListAsync(Action<string> onOmitted)
     {
         var isGroup = await IsReplicatedGroupAsync();
-        if (!DashboardClient.IsUrl(Node, out _)) return await WithQueueAsync(isGroup, onOmitted, ReadPagesAsync);
+        if (!DashboardClient.IsUrl(Node, out _))
+        {
+            var listing = await WithQueueAsync(isGroup, onOmitted, queue => Search.ListAsync(queue));
+            return [listing.ToJson(int.MaxValue, isForCli: true)];
+        }
         if (Search is not { Find: null, Cause: null, IsNewestFirst: false, Limit: int.MaxValue })
             return await QueryPagesAsync(isGroup);
         var oldest = await QueryAsync(isGroup, Search);
-        var omitted = oldest.GetProperty("total").GetInt32() - oldest.GetProperty("deadLetters").GetArrayLength();
+        var omitted = oldest.Total - oldest.DeadLetters.Count;
         if (omitted > 0 && Search.Ids is null)
             onOmitted($"{omitted} newer dead letters are omitted: list them with --newest or --limit.");
         return [oldest];
@@ -80,8 +79,8 @@ internal sealed record DeadLetterSelection(
         bool discards, Action<string> onDamaged)
     {
         var isGroup = await IsReplicatedGroupAsync();
-        if (DashboardClient.IsUrl(Node, out _))
-            return (await PostChangeAsync(isGroup, discards), isGroup && await IsPausedAsync());
+        if (DashboardClient.IsUrl(Node, out var url))
+            return (await PostChangeAsync(url, isGroup, discards), isGroup && await IsPausedAsync());
         if (!isGroup)
         {
             var changed = await WithQueueAsync(isGroup, onDamaged, queue => Search.ChangeAsync(queue, discards));
@@ -98,7 +97,7 @@ internal sealed record DeadLetterSelection(
     {
         try
         {
-            return await FindGroupAsync() is { } group && group.TryGetProperty("pause", out _);
+            return await FindGroupAsync() is { Pause: not null };
         }
         catch (HostException e)
         {
@@ -107,66 +106,41 @@ internal sealed record DeadLetterSelection(
         }
     }
 
-    private async Task<(int Count, int Unsearched)> PostChangeAsync(bool isGroup, bool discards)
+    private async Task<(int Count, int Unsearched)> PostChangeAsync(Uri url, bool isGroup, bool discards)
     {
         var (count, unsearched) = (0, 0);
         foreach (var ids in Search.Ids?.Chunk(IdsPerRequest) ?? [[]])
         {
-            var request = RequestOf(isGroup);
-            request["all"] = Search is { Ids: null, Find: null, Cause: null };
-            if (ids.Length > 0) request["ids"] = new JsonArray([.. ids.Select(one => (JsonNode)$"{one}")]);
-            using var answer = await NodeClient.QueryAsync(
-                Node, discards ? "dead-letters/discard" : "dead-letters/retry", request.ToJsonString());
-            count += answer.RootElement.GetProperty("count").GetInt32();
-            if (answer.RootElement.TryGetProperty("unsearched", out var rest)) unsearched = rest.GetInt32();
+            var request = new ActionJson(
+                Group: isGroup ? Name : null, Subscription: isGroup ? null : Name, Topic: Topic,
+                Ids: ids.Length > 0 ? [.. ids.Select(id => $"{id}")] : null, Find: Search.Find, Cause: Search.Cause,
+                All: Search is { Ids: null, Find: null, Cause: null });
+            var answer = await NodeClient.PostAsync<DeadLetterChangeJson>(
+                url, discards ? "dead-letters/discard" : "dead-letters/retry", request);
+            (count, unsearched) = (count + answer.Value.Count, answer.Value.Unsearched ?? unsearched);
         }
         return (count, unsearched);
     }
 
-    /// <summary>Searches the queue once. The result is split into pages to limit the size of a JSON document.</summary>
-    private async Task<List<JsonElement>> ReadPagesAsync(DeadLetterQueue queue)
+    private async Task<List<DeadLettersJson>> QueryPagesAsync(bool isGroup)
     {
-        var listing = await Search.ListAsync(queue);
-        return
-        [
-            .. listing.Split(LocalPageSize)
-                .Select(page => NodeStateJsonWriter.ObjectOf(json => page.WriteTo(json, int.MaxValue, isForCli: true)))
-                .Select(bytes => JsonElement.Parse(bytes.Span, new JsonDocumentOptions { MaxDepth = int.MaxValue })),
-        ];
-    }
-
-    private async Task<List<JsonElement>> QueryPagesAsync(bool isGroup)
-    {
-        var (pages, rest) = (new List<JsonElement>(), Search);
+        var (pages, rest) = (new List<DeadLettersJson>(), Search);
         do
         {
             var page = await QueryAsync(isGroup, rest);
             pages.Add(page);
-            var listed = page.GetProperty("deadLetters").GetArrayLength();
-            rest = rest with { Cursor = page.GetProperty("next").GetString(), Limit = rest.Limit - listed };
+            rest = rest with { Cursor = page.Next, Limit = rest.Limit - page.DeadLetters.Count };
         }
         while (rest is { Cursor: not null, Limit: > 0 });
         return pages;
     }
 
-    private async Task<JsonElement> QueryAsync(bool isGroup, DeadLetterSearch page)
-    {
-        var request = RequestOf(isGroup);
-        request["id"] = page.Ids?.Single().ToString();
-        request["order"] = page.IsNewestFirst ? "newest" : null;
-        request["limit"] = $"{Math.Min(page.Limit, DeadLetterRequest.MaxListed)}";
-        request["cursor"] = page.Cursor;
-        var query = string.Join('&', request.Where(field => field.Value is not null)
-            .Select(field => $"{field.Key}={Uri.EscapeDataString((string)field.Value!)}"));
-        using var answer = await NodeClient.QueryAsync(Node, $"dead-letters?{query}");
-        return answer.RootElement.Clone();
-    }
-
-    private JsonObject RequestOf(bool isGroup) => new()
-    {
-        [isGroup ? "group" : "subscription"] = Name, ["topic"] = Topic,
-        ["find"] = Search.Find, ["cause"] = Search.Cause,
-    };
+    private async Task<DeadLettersJson> QueryAsync(bool isGroup, DeadLetterSearch page) =>
+        (await NodeClient.QueryAsync<DeadLettersJson>(
+            Node, OperatorQueries.DeadLetters, (isGroup ? "group" : "subscription", Name), ("topic", Topic),
+            ("find", page.Find), ("cause", page.Cause), ("id", page.Ids?.Single()),
+            ("order", page.IsNewestFirst ? "newest" : null),
+            ("limit", Math.Min(page.Limit, DeadLetterRequest.MaxListed)), ("cursor", page.Cursor))).Value;
 
     private Task<T> WithQueueAsync<T>(bool isGroup, Action<string> onDamaged, Func<DeadLetterQueue, Task<T>> use) =>
         isGroup ? TransientNode.RunAsync(Node, flood => use((DeadLetterQueue)flood.GroupDeadLetters(Topic!, Name!)))
@@ -186,24 +160,25 @@ internal sealed record DeadLetterSelection(
         var local = isUrl ? [] : (await LocalNodeFinder.FindAsync(Node)).Matching(Node);
         if (!isUrl && local.Count == 0) return true;
         return await FindGroupAsync() is { } group
-            && !(local.Any(node => File.Exists(node.Store)) && group.GetProperty("local").GetBoolean());
+            && !(local.Any(node => File.Exists(node.Store)) && group.Local);
     }
 
-    private async Task<JsonElement?> FindGroupAsync()
-    {
-        using var answer = await NodeClient.QueryAsync(Node, AdminQueryNames.Groups);
-        foreach (var group in answer.RootElement.GetProperty("groups").EnumerateArray())
-            if (group.GetProperty("name").GetString() == Name && group.GetProperty("topic").GetString() == Topic)
-                return group.Clone();
-        return null;
-    }
+    private async Task<IReadOnlyList<GroupJson>> GroupsAsync() =>
+        (await NodeClient.QueryAsync<GroupsJson>(Node, OperatorQueries.Groups)).Value.Groups;
+
+    private async Task<GroupJson?> FindGroupAsync() =>
+        (await GroupsAsync()).FirstOrDefault(group => group.Name == Name && group.Topic == Topic);
 
     private async Task<List<(string Name, string? Topic, int Count)>> GroupQueuesAsync() =>
-        Node is null ? [] : await QueryQueuesAsync(AdminQueryNames.Groups, "name", "deadLetters");
+        Node is null ? [] : [.. (await GroupsAsync()).Select(group => (group.Name, group.Topic, group.DeadLetters))];
 
     private async Task<IReadOnlyList<(string Name, string? Topic, int Count)>> StoredQueuesAsync()
     {
-        if (DashboardClient.IsUrl(Node, out _)) return await QueryQueuesAsync("subscribers", "subscriber", "setAside");
+        if (DashboardClient.IsUrl(Node, out _))
+        {
+            var answer = await NodeClient.QueryAsync<SubscribersJson>(Node, OperatorQueries.Subscribers);
+            return [.. answer.Value.Subscribers.Select(one => (one.Subscriber, one.Topic, one.SetAside))];
+        }
         try
         {
             return await WithFileAsync(file => file.SubscribersAsync());
@@ -213,18 +188,6 @@ internal sealed record DeadLetterSelection(
             throw new HostException(
                 e.ExitCode, $"{e.Message} To reach a group without a local store, give NAME, --topic and --node.", e);
         }
-    }
-
-    private async Task<List<(string Name, string? Topic, int Count)>> QueryQueuesAsync(
-        string route, string name, string count)
-    {
-        using var answer = await NodeClient.QueryAsync(Node, route);
-        return
-        [
-            .. answer.RootElement.GetProperty(route).EnumerateArray().Select(queue => (
-                queue.GetProperty(name).GetString()!, queue.GetProperty("topic").GetString(),
-                queue.GetProperty(count).GetInt32())),
-        ];
     }
 
     private async Task<T> WithFileAsync<T>(Func<FloodSetAsideFile, Task<T>> use)

@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Text;
-using System.Text.Json;
 using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
 
@@ -15,7 +14,7 @@ internal sealed class DashboardClient(Uri url)
     /// <summary>The environment variable that holds the Authorization header for an application's dashboard.</summary>
     private const string AuthorizationVariable = "FLOOD_AUTHORIZATION";
 
-    private const string NotADashboard = "it is not a node's dashboard URL (see --http or app.MapFlood)";
+    public const string NotADashboard = "it is not a node's dashboard URL (see --http or app.MapFlood)";
 
     private static readonly HttpClient Http = new();
 
@@ -35,7 +34,7 @@ internal sealed class DashboardClient(Uri url)
         Uri.TryCreate(text, UriKind.Absolute, out url) && url.Scheme is "http" or "https";
 
     /// <exception cref="HostException">The server's response is not that of a node.</exception>
-    public async Task<JsonDocument> QueryAsync(string route, string? postedJson = null)
+    public async Task<ReadOnlyMemory<byte>> QueryAsync(string route, string? postedJson = null)
     {
         using var request = new HttpRequestMessage(HttpMethod.Get, new Uri(Url, $"api/{route}"));
         if (postedJson is not null)
@@ -59,59 +58,36 @@ internal sealed class DashboardClient(Uri url)
                     + $"accept a token and set {AuthorizationVariable}='Bearer TOKEN' in the environment.");
         if (!answer.IsSuccessStatusCode) return await ReadFailureAsync(answer);
         await using var body = await answer.Content.ReadAsStreamAsync();
-        try
-        {
-            return await JsonResponseReader.ReadAsync(body);
-        }
-        catch (JsonException)
-        {
-            throw HostException.Failed(
-                $"{Url} does not answer with a JSON object: {NotADashboard}, or it requires a login.");
-        }
+        return await JsonResponseReader.ReadAsync(body);
     }
 
     /// <summary>
     /// Returns the body of an HTTP error response if that body is a command's result, and otherwise throws. The node
-    /// also uses an error status when a command such as <c>flood cancel-job</c> has found nothing to change. The fields
-    /// "outcome" and "reason" identify such a result.
+    /// also uses an error status when a command such as <c>flood cancel-job</c> has found nothing to change.
     /// </summary>
-    private async Task<JsonDocument> ReadFailureAsync(HttpResponseMessage answer)
+    private async Task<ReadOnlyMemory<byte>> ReadFailureAsync(HttpResponseMessage answer)
     {
         if (answer.StatusCode == HttpStatusCode.Unauthorized)
             throw HostException.Failed(
                 $"{Url} requires a login: use --node {Url.Scheme}://NAME:PASSWORD@{Url.Authority}{Url.AbsolutePath}, "
                 + $"or set {AuthorizationVariable}='Bearer TOKEN' in the environment.");
         using var timeout = new CancellationTokenSource(JsonResponseReader.Timeout);
-        var body = (await answer.Content.ReadAsStringAsync(timeout.Token)).Trim();
-        return FieldIn(body, "outcome") is not null && FieldIn(body, "reason") is not null
-            ? JsonDocument.Parse(body) : throw HostException.Failed(DescribeFailure(answer, body));
+        var body = await answer.Content.ReadAsByteArrayAsync(timeout.Token);
+        return AdminJson.TryRead<JobCommandJson>(body)?.Reason is not null
+            ? body : throw HostException.Failed(DescribeFailure(answer, body));
     }
 
-    private string DescribeFailure(HttpResponseMessage answer, string body)
+    private string DescribeFailure(HttpResponseMessage answer, byte[] bytes)
     {
+        var body = Encoding.UTF8.GetString(bytes).Trim();
         if (answer.StatusCode == HttpStatusCode.Forbidden && body.Length == 0)
             return $"{Url} denies this request to this user; HTTP status 403.";
-        if (FieldIn(body, "reason") is { } refusal)
+        if (AdminJson.TryRead<ErrorJson>(bytes)?.Reason is { } refusal)
             return $"{Url} refused the request: {TerminalSanitizer.Of(HumanFormat.Truncate(refusal, 300))}";
         var reason = answer.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.MisdirectedRequest
                 or HttpStatusCode.BadRequest or HttpStatusCode.Conflict
             ? TerminalSanitizer.Of(HumanFormat.Truncate(body, 300))
             : $"{NotADashboard}; HTTP status {(int)answer.StatusCode}.";
         return $"{Url} does not answer: {reason}";
-    }
-
-    /// <summary>
-    /// Returns a string field of the response, or null if the body is not a JSON object with that field.
-    /// </summary>
-    private static string? FieldIn(string body, string name)
-    {
-        try
-        {
-            return JsonFieldFormatter.OptionalText(JsonElement.Parse(body), name);
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            return null;
-        }
     }
 }

@@ -1,5 +1,4 @@
-using System.Text.Json;
-using FloodActors.Host.Output;
+using System.Globalization;
 using FloodActors.Hosting.Admin;
 using static FloodActors.Host.Commands.JsonFieldFormatter;
 
@@ -8,67 +7,47 @@ namespace FloodActors.Host.Commands;
 /// <summary>Implements <c>flood groups</c>, which shows the consumer groups and singleton tasks of a flood.</summary>
 internal static class GroupsCommand
 {
-    public static async Task<int> Run(string? node, bool json)
+    public static async Task<int> Run(string? node, bool json) =>
+        (await NodeClient.QueryAsync<GroupsJson>(node, OperatorQueries.Groups)).Print(json, LinesOf);
+
+    public static IEnumerable<string> LinesOf(GroupsJson answer) =>
+        answer.Groups.SelectMany(group => LinesOfGroup(group).Prepend("")).Skip(1)
+            .DefaultIfEmpty("no consumer groups or singleton tasks");
+
+    public static string TitleOf(GroupJson group) =>
+        $"{group.Name} ({(group.Topic is { } topic ? $"topic {topic}" : "singleton task")})";
+
+    public static string PeriodOf(PauseJson pause) =>
+        $"since {Time(pause.Since)}, until {Time(pause.Until) ?? "it is resumed"}";
+
+    private static IEnumerable<string> LinesOfGroup(GroupJson group)
     {
-        using var answer = await NodeClient.QueryAsync(node, AdminQueryNames.Groups);
-        var groups = answer.RootElement.GetProperty("groups");
-        if (json) Console.Out.WriteLine(TerminalSafeJson.TextOf(answer.RootElement));
-        else foreach (var line in LinesOf(groups)) Console.Out.WriteLine(line);
-        return ExitCodes.Done;
-    }
-
-    /// <summary>
-    /// Formats the array that <see cref="AdminJson.WriteGroups"/> writes, with a blank line between groups.
-    /// </summary>
-    public static IEnumerable<string> LinesOf(JsonElement groups) => groups.GetArrayLength() == 0
-        ? ["no consumer groups or singleton tasks"]
-        : groups.EnumerateArray().SelectMany(group => LinesOfGroup(group).Prepend("")).Skip(1)
-            .Select(TerminalSanitizer.Of);
-
-    public static string TitleOf(JsonElement group) =>
-        $"{Text(group, "name")} ({(OptionalText(group, "topic") is { } topic ? $"topic {topic}" : "singleton task")})";
-
-    /// <summary>Returns the start and end of an operator's pause, or null if the group has none.</summary>
-    public static string? PauseOf(JsonElement group) => group.TryGetProperty("pause", out var pause)
-        ? $"since {Time(pause, "since")}, until {Time(pause, "until") ?? "it is resumed"}" : null;
-
-    private static long InFlightOf(JsonElement value) => value.GetProperty("inFlight").GetInt64();
-
-    private static IEnumerable<string> LinesOfGroup(JsonElement group)
-    {
-        var topic = group.GetProperty("topic").GetString();
-        var members = group.GetProperty("members").EnumerateArray().ToList();
-        // Show how many messages the whole group is handling. The group's own "inFlight" field is only a lower bound:
-        // if the queried node runs a member of the group, the field counts just that member's messages. So also add up
-        // the counts of all listed members, and use the larger number.
-        var inFlight = Math.Max(InFlightOf(group), members.Sum(InFlightOf));
-        yield return topic is null
-            ? $"{TitleOf(group)}: {Text(group, "state")}"
-            : $"{TitleOf(group)}: {Text(group, "state")}, lag {Number(group, "lag")}, "
-                + $"{Number(inFlight)} in flight, {Count(group, "deadLetters", "dead letter")}";
-        var nodeWidth = members.Select(member => Text(member, "node").Length).DefaultIfEmpty().Max();
-        foreach (var member in members)
+        // If the queried node runs a member, the group's own count has only that member's calls.
+        var inFlight = Math.Max(group.InFlight, group.Members.Sum(member => member.InFlight));
+        yield return group.Topic is null
+            ? $"{TitleOf(group)}: {group.State}"
+            : $"{TitleOf(group)}: {group.State}, lag {Number(group.Lag)}, {Number(inFlight)} in flight, "
+                + Count(group.DeadLetters, "dead letter");
+        var nodeWidth = group.Members.Select(member => member.Node.Length).DefaultIfEmpty().Max();
+        foreach (var member in group.Members)
         {
-            var work = topic is not null
-                ? $"{Count(member, "partitions", "partition")}, {Number(member, "inFlight")} in flight"
-                : member.GetProperty("partitions").GetInt32() > 0 ? "owns the task" : "waiting";
-            yield return $"  member   {Text(member, "node").PadRight(nodeWidth)}  {Text(member, "state")}, {work}";
+            var work = group.Topic is not null
+                ? $"{Count(member.Partitions, "partition")}, {Number(member.InFlight)} in flight"
+                : member.Partitions > 0 ? "owns the task" : "waiting";
+            yield return $"  member   {member.Node.PadRight(nodeWidth)}  {member.State}, {work}";
         }
-        foreach (var nodes in members.ToLookup(one => OptionalText(one, "application"), one => Text(one, "node")))
+        foreach (var nodes in group.Members.ToLookup(one => one.Application, one => one.Node))
             if (nodes.Key is { } application) yield return $"  app      {application} on {string.Join(", ", nodes)}";
-        if (group.GetProperty("quorum") is { ValueKind: JsonValueKind.Object } quorum)
-        {
-            var (voters, missing) = (Texts(quorum, "voters"), Texts(quorum, "missing"));
-            yield return $"  quorum   {(quorum.GetProperty("majority").GetBoolean() ? "majority" : "no majority")}, "
+        if (group.Quorum is var (hasMajority, voters, missing))
+            yield return $"  quorum   {(hasMajority ? "majority" : "no majority")}, "
                 + $"{voters.Count - missing.Count} of {voters.Count} voters reachable"
                 + (missing.Count > 0 ? $"; missing: {string.Join(", ", missing)}" : "");
-        }
-        foreach (var problem in Texts(group, "problems")) yield return $"  problem  {problem}";
-        if (group.TryGetProperty("passedOverByGuess", out _))
-            yield return $"  guessed  {Count(group, "passedOverByGuess", "message")} passed over on a guess; "
+        foreach (var problem in group.Problems) yield return $"  problem  {problem}";
+        if (group.PassedOverByGuess > 0)
+            yield return $"  guessed  {Count(group.PassedOverByGuess, "message")} passed over on a guess; "
                 + "the members' logs name the types";
-        if (PauseOf(group) is { } pause) yield return $"  paused   {pause}";
-        if (Time(group, "oldestWaiting") is { } oldest) yield return $"  oldest   waiting since {oldest}";
-        if (group.TryGetProperty("rate", out var rate) && rate.GetDouble() > 0) yield return $"  handled  {rate}/s";
+        if (group.Pause is { } pause) yield return $"  paused   {PeriodOf(pause)}";
+        if (Time(group.OldestWaiting) is { } oldest) yield return $"  oldest   waiting since {oldest}";
+        if (group.Rate > 0) yield return string.Create(CultureInfo.InvariantCulture, $"  handled  {group.Rate}/s");
     }
 }

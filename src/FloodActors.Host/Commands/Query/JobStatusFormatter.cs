@@ -1,50 +1,49 @@
-using System.Globalization;
-using System.Text.Json;
 using FloodActors.Host.Output;
+using FloodActors.Hosting.Admin;
+using FloodActors.Jobs;
 using static FloodActors.Host.Commands.JsonFieldFormatter;
 
 namespace FloodActors.Host.Commands;
 
 /// <summary>
-/// Formats the JSON of a job's status as lines of text. The lines contain text from other nodes, so the caller must
+/// Formats a job's status as lines of text. The lines contain text from other nodes, so the caller must
 /// pass them through <c>TerminalSanitizer</c> before printing them.
 /// </summary>
 internal static class JobStatusFormatter
 {
-    public static IEnumerable<string> LinesOf(JsonElement status)
+    public static IEnumerable<string> LinesOf(JobStatusJson status)
     {
-        yield return $"{Text(status, "id")} (topic {Text(status, "topic")})"
-            + (Time(status, "publishedAt") is { } published ? $", published {published}" : "")
-            + (Time(status, "dueAt") is { } due ? $", due {due}" : "");
-        if (OptionalText(status, "note") is { } note) yield return note;
-        foreach (var group in status.GetProperty("groups").EnumerateArray())
+        yield return $"{status.Id} (topic {status.Topic})"
+            + (Time(status.PublishedAt) is { } published ? $", published {published}" : "")
+            + (Time(status.DueAt) is { } due ? $", due {due}" : "");
+        if (status.Note is { } note) yield return note;
+        foreach (var group in status.Groups)
         {
-            yield return $"{Text(group, "group")}: {SummaryOf(group)}";
+            yield return $"{group.Group}: {SummaryOf(group)}";
             foreach (var line in DetailsOf(group)) yield return line;
         }
     }
 
     /// <summary>Returns the job's state in one consumer group, with the node, the times and the duration.</summary>
-    public static string SummaryOf(JsonElement group) => Text(group, "state")
-        + (OptionalText(group, "node") is { } node ? $" on {node}" : "")
-        + (Time(group, "startedAt") is { } start ? $" since {start}, attempt {Number(group, "attempt")}" : "")
-        + (Time(group, "nextAttemptAt") is { } next ? $", next attempt at {next}" : "")
-        + (Time(group, "endedAt") is { } end ? $" at {end}" : "")
-        + (OptionalText(group, "duration") is { } duration
-            ? $", took {HumanFormat.Duration(TimeSpan.Parse(duration, CultureInfo.InvariantCulture))}" : "")
-        + (group.GetProperty("isCancellationRequested").GetBoolean() ? ", cancellation requested" : "");
+    public static string SummaryOf(JobGroupStatus group) => AdminJson.NameOf(group.State)
+        + (group.Node is { } node ? $" on {node}" : "")
+        + (Time(group.StartedAt) is { } start ? $" since {start}, attempt {Number(group.Attempt ?? 0)}" : "")
+        + (Time(group.NextAttemptAt) is { } next ? $", next attempt at {next}" : "")
+        + (Time(group.EndedAt) is { } end ? $" at {end}" : "")
+        + (group.Duration is { } duration ? $", took {HumanFormat.Duration(duration)}" : "")
+        + (group.IsCancellationRequested ? ", cancellation requested" : "");
 
     /// <summary>
     /// Returns the job's failed attempts, dead-letter reason and note in one consumer group, as indented lines.
     /// </summary>
-    public static IEnumerable<string> DetailsOf(JsonElement group) =>
+    public static IEnumerable<string> DetailsOf(JobGroupStatus group) =>
     [
-        .. group.GetProperty("failures").EnumerateArray().SelectMany(failure => Labelled(
+        .. group.Failures.SelectMany(failure => Labelled(
             "failed",
-            $"attempt {Number(failure, "attempt")} on {Text(failure, "node")} at {Time(failure, "at")}: "
-            + (OptionalText(failure, "error") ?? "(the error was not recorded)"))),
-        .. Labelled("reason", OptionalText(group, "deadLetterReason")),
-        .. Labelled("note", OptionalText(group, "note")),
+            $"attempt {Number(failure.Attempt)} on {failure.Node} at {Time(failure.At)}: "
+            + (failure.Error ?? "(the error was not recorded)"))),
+        .. Labelled("reason", group.DeadLetterReason),
+        .. Labelled("note", group.Note),
     ];
 
     /// <summary>

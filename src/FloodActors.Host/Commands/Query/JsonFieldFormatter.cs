@@ -1,28 +1,21 @@
 using System.Globalization;
-using System.Text.Json;
 using FloodActors.Host.Output;
 
 namespace FloodActors.Host.Commands;
 
-/// <summary>Formats the fields of a node's JSON response for text output.</summary>
+/// <summary>Formats the fields of a node's answer for text output.</summary>
 internal static class JsonFieldFormatter
 {
-    public static string Text(JsonElement value, string name) => value.GetProperty(name).GetString()!;
+    public static DateTimeOffset ParseTime(string time) => DateTimeOffset.Parse(time, CultureInfo.InvariantCulture);
 
-    public static string? OptionalText(JsonElement value, string name) =>
-        value.TryGetProperty(name, out var text) ? text.GetString() : null;
+    /// <summary>Formats a time as local time, or returns null for null.</summary>
+    public static string? Time(string? time) => time is null ? null : Time(ParseTime(time));
 
-    /// <summary>Formats a time as local time. Returns null if the field is absent or null.</summary>
-    public static string? Time(JsonElement value, string name) => OptionalText(value, name) is null
-        ? null : HumanFormat.Time(value.GetProperty(name).GetDateTimeOffset(), DateTimeOffset.Now);
-
-    public static List<string> Texts(JsonElement value, string name) =>
-        [.. value.GetProperty(name).EnumerateArray().Select(text => text.GetString()!)];
-
-    public static string Number(JsonElement value, string name) => Number(value.GetProperty(name).GetInt64());
+    /// <inheritdoc cref="Time(string?)"/>
+    public static string? Time(DateTimeOffset? time) =>
+        time is null ? null : HumanFormat.Time(time.Value, DateTimeOffset.Now);
 
     public static string Number(long number) => number.ToString("n0", CultureInfo.InvariantCulture);
 
-    public static string Count(JsonElement value, string name, string noun) =>
-        Number(value, name) is var number && number == "1" ? $"1 {noun}" : $"{number} {noun}s";
+    public static string Count(long count, string noun) => count == 1 ? $"1 {noun}" : $"{Number(count)} {noun}s";
 }

@@ -1,5 +1,3 @@
-using System.Text.Json;
-
 namespace FloodActors.Host.Commands;
 
 /// <summary>Reads a node's response to a query.</summary>
@@ -8,10 +6,9 @@ internal static class JsonResponseReader
     /// <summary>How long a node may send nothing. A large response may take longer in total.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>Reads one JSON object, up to the end of the stream.</summary>
+    /// <summary>Reads a stream to its end.</summary>
     /// <exception cref="OperationCanceledException">The node stalled, or the read was cancelled.</exception>
-    /// <exception cref="JsonException">The response is not a JSON object.</exception>
-    public static async Task<JsonDocument> ReadAsync(Stream stream, CancellationToken cancellation = default)
+    public static async Task<ReadOnlyMemory<byte>> ReadAsync(Stream stream, CancellationToken cancellation = default)
     {
         using var stalled = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         using var bytes = new MemoryStream();
@@ -21,9 +18,6 @@ internal static class JsonResponseReader
             stalled.CancelAfter(Timeout);
             read = await stream.ReadAsync(buffer, stalled.Token);
         }
-        var document = JsonDocument.Parse(bytes.GetBuffer().AsMemory(0, (int)bytes.Length));
-        if (document.RootElement.ValueKind == JsonValueKind.Object) return document;
-        document.Dispose();
-        throw new JsonException("the response is not a JSON object.");
+        return bytes.GetBuffer().AsMemory(0, (int)bytes.Length);
     }
 }

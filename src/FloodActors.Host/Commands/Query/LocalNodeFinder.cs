@@ -55,7 +55,7 @@ internal sealed class LocalNodeFinder(IReadOnlyList<LocalNodeInfo> nodes, IReadO
     }
 
     /// <summary>Sends a query to an admin socket.</summary>
-    public static async Task<JsonDocument> QueryAsync(
+    public static async Task<ReadOnlyMemory<byte>> QueryAsync(
         string socket, string route, CancellationToken cancellation = default)
     {
         using var connection = await AdminSocketPaths.ConnectAsync(socket, cancellation)
@@ -100,8 +100,8 @@ internal sealed class LocalNodeFinder(IReadOnlyList<LocalNodeInfo> nodes, IReadO
     {
         try
         {
-            using var about = await QueryAsync(socket, AdminQueryNames.Node, cancellation);
-            return (LocalNodeInfo.Of(socket, about.RootElement), false);
+            var about = await QueryAsync(socket, OperatorQueries.LocalNode.Name, cancellation);
+            return (LocalNodeInfo.Of(socket, (LocalNodeJson)AdminJson.Read(about.Span, typeof(LocalNodeJson))), false);
         }
         catch (Exception e) when (
             e is OperationCanceledException or SocketException { SocketErrorCode: SocketError.WouldBlock })

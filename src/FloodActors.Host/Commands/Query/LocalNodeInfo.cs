@@ -1,4 +1,4 @@
-using System.Text.Json;
+using System.Text;
 using Akka.Actor;
 using FloodActors.Hosting.Admin;
 
@@ -23,16 +23,16 @@ internal sealed record LocalNodeInfo(string Socket, string Name, string Address,
     public bool IsDefaultFlood =>
         !ActorPath.TryParse(Address, out var path) || !NodeAddressFormatter.IsOfNamedFlood(path);
 
-    /// <summary>Reads the response to <see cref="AdminQueryNames.Node"/>.</summary>
-    public static LocalNodeInfo Of(string socket, JsonElement about) => new(
-        socket,
-        about.GetProperty("name").GetString()!,
-        about.GetProperty("address").GetString()!,
-        about.GetProperty("config").GetString(),
-        SettingsIn(about))
+    public static LocalNodeInfo Of(string socket, LocalNodeJson about)
     {
-        Store = about.GetProperty("store").GetString(),
-    };
+        // A JSON string is also a HOCON string.
+        var settings = about.Settings.Select(
+            one => $"{one.Key} = {Encoding.UTF8.GetString(AdminJson.BytesOf(one.Value).Span)}");
+        return new(socket, about.Name, about.Address, about.Config, string.Join('\n', settings))
+        {
+            Store = about.Store,
+        };
+    }
 
     /// <summary>Returns true if the selector is this node's name, its address in any notation, or its port.</summary>
     public bool Matches(string selector)
@@ -43,8 +43,4 @@ internal sealed record LocalNodeInfo(string Socket, string Name, string Address,
         return selector == endpoint || selector == system?.ToString()
             || endpoint.EndsWith($":{selector}", StringComparison.Ordinal);
     }
-
-    /// <summary>Returns the <c>settings</c> object of a node's response as HOCON.</summary>
-    private static string SettingsIn(JsonElement about) => string.Join(
-        '\n', about.GetProperty("settings").EnumerateObject().Select(one => $"{one.Name} = {one.Value.GetRawText()}"));
 }

@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using FloodActors.Diagnostics;
 using FloodActors.Hosting.Admin;
+using Parameters = (string Name, object? Value)[];
 
 namespace FloodActors.Host.Commands;
 
@@ -14,51 +15,59 @@ namespace FloodActors.Host.Commands;
 /// </summary>
 internal sealed class NodeClient
 {
-    private readonly Func<string, Task<JsonDocument>> _query;
+    private readonly Func<OperatorQuery, Parameters, Task<ReadOnlyMemory<byte>>> _query;
     private readonly string _name;
 
-    private NodeClient(string name, Func<string, Task<JsonDocument>> ask) => (_name, _query) = (name, ask);
+    private NodeClient(string name, Func<OperatorQuery, Parameters, Task<ReadOnlyMemory<byte>>> ask) =>
+        (_name, _query) = (name, ask);
 
-    private TimeSpan Timeout { get; init; } = JsonResponseReader.Timeout;
+    private bool IsDashboard { get; init; }
 
     /// <summary>Resolves the node to query.</summary>
     /// <param name="selector">
     /// A name, address, port or URL. Null selects the only local node, or else <c>FLOOD_PEER</c>.
     /// </param>
-    /// <param name="postedJson">The body of a request that changes something, if the selector is a URL.</param>
     /// <exception cref="HostException">No node or several nodes match.</exception>
-    public static async Task<NodeClient> FindAsync(string? selector, string? postedJson = null)
+    public static async Task<NodeClient> FindAsync(string? selector)
     {
-        if (DashboardClient.IsUrl(selector, out var url)) return ForDashboard(url, postedJson);
+        if (DashboardClient.IsUrl(selector, out var url)) return ForDashboard(new(url));
         var local = await LocalNodeFinder.FindAsync(selector);
         if (selector is null && local.Count != 1) selector = VerbOptions.PeersOfEnvironment()?[0];
-        if (DashboardClient.IsUrl(selector, out url)) return ForDashboard(url);
+        if (DashboardClient.IsUrl(selector, out url)) return ForDashboard(new(url));
         if (selector is not null && NodeOptions.ProblemWith(selector) is null && local.Matching(selector).Count == 0)
-            return new NodeClient(selector, route => QueryByJoiningAsync(selector, route, local.SilentNote));
+            return new(selector, (query, values) => QueryByJoiningAsync(selector, query, values, local.SilentNote));
         var node = local.Select(selector) ?? throw HostException.Failed(
             $"no node of this user runs on this machine.{LocalNodeFinder.HostlessNote} Start a node, or pass the "
                 + "dashboard URL of a node that was started with --http: --node http://HOST:PORT");
-        return new NodeClient(node.Name, route => QueryLocalAsync(node, route));
+        return new(node.Name, (query, values) => QueryLocalAsync(node, query, values));
     }
 
     /// <summary>Finds a node like <see cref="FindAsync"/>, and queries it once.</summary>
-    public static async Task<JsonDocument> QueryAsync(string? selector, string route, string? postedJson = null) =>
-        await (await FindAsync(selector, postedJson)).QueryAsync(route);
+    public static async Task<NodeAnswer<T>> QueryAsync<T>(
+        string? selector, OperatorQuery query, params Parameters parameters) =>
+        await (await FindAsync(selector)).QueryAsync<T>(query, parameters);
+
+    /// <summary>Posts a request to a route of a dashboard URL.</summary>
+    public static Task<NodeAnswer<T>> PostAsync<T>(Uri url, string route, ActionJson request)
+    {
+        var (dashboard, body) = (new DashboardClient(url), Encoding.UTF8.GetString(AdminJson.BytesOf(request).Span));
+        return ForDashboard(dashboard)
+            .ReadAsync<T>(dashboard.QueryAsync(route, body), typeof(T), DashboardClient.TimeoutOf(body));
+    }
 
     /// <summary>
     /// Runs one of the <see cref="OperatorActions"/> at a dashboard URL, or else by joining the flood briefly.
     /// </summary>
-    public static async Task<JsonDocument> ChangeAsync(string? selector, string action, Action<Utf8JsonWriter> fields)
+    public static async Task<NodeAnswer<T>> ChangeAsync<T>(string? selector, string action, ActionJson request)
     {
-        var request = NodeStateJsonWriter.ObjectOf(fields);
         if (selector is null && (await LocalNodeFinder.FindAsync(null)).Count != 1)
             selector = VerbOptions.PeersOfEnvironment()?[0];
-        if (DashboardClient.IsUrl(selector, out _))
-            return await QueryAsync(selector, action, Encoding.UTF8.GetString(request.Span));
+        if (DashboardClient.IsUrl(selector, out var url)) return await PostAsync<T>(url, action, request);
         try
         {
-            var done = await TransientNode.RunAsync(selector, node => OperatorActions.RunAsync(node, action, request));
-            return JsonDocument.Parse(NodeStateJsonWriter.ObjectOf(done.Write));
+            var result = await TransientNode.RunAsync(
+                selector, node => OperatorActions.RunAsync(node, action, AdminJson.BytesOf(request)));
+            return new((T)result, AdminJson.BytesOf(result));
         }
         catch (ArgumentException e)
         {
@@ -70,30 +79,43 @@ internal sealed class NodeClient
         }
     }
 
-    private static NodeClient ForDashboard(Uri url, string? postedJson = null)
-    {
-        var dashboard = new DashboardClient(url);
-        return new NodeClient(dashboard.Url.ToString(), route => dashboard.QueryAsync(route, postedJson))
+    /// <typeparam name="T">The query's <see cref="OperatorQuery.AnswerType"/>, or an interface of it.</typeparam>
+    /// <exception cref="HostException">The node does not respond.</exception>
+    public Task<NodeAnswer<T>> QueryAsync<T>(OperatorQuery query, params Parameters parameters) =>
+        ReadAsync<T>(_query(query, parameters), query.AnswerType, JsonResponseReader.Timeout);
+
+    private static NodeClient ForDashboard(DashboardClient dashboard) =>
+        new($"{dashboard.Url}", (query, values) => dashboard.QueryAsync(query.Name + QueryStringOf(values)))
         {
-            Timeout = DashboardClient.TimeoutOf(postedJson),
+            IsDashboard = true,
+        };
+
+    private static string QueryStringOf(Parameters parameters) => string.Concat(
+        parameters.Where(one => one.Value is not null)
+            .Select((one, index) => $"{(index == 0 ? '?' : '&')}{one.Name}={Uri.EscapeDataString($"{one.Value}")}"));
+
+    private static async Task<ReadOnlyMemory<byte>> QueryLocalAsync(
+        LocalNodeInfo node, OperatorQuery query, Parameters parameters)
+    {
+        // The previous release's socket takes this query's text only after a space.
+        var rest = query == OperatorQueries.Topics && parameters is [(_, { } text)]
+            ? $" {text}" : QueryStringOf(parameters);
+        var answer = await LocalNodeFinder.QueryAsync(node.Socket, query.Name + rest);
+        return AdminJson.TryRead<ErrorJson>(answer.Span) switch
+        {
+            { Reason: { } reason, Invalid: true } => throw HostException.Usage(reason),
+            { Reason: { } reason, NotFound: true } => throw HostException.Failed(reason),
+            { Reason: { } reason } => throw HostException.Failed($"{node.Name} cannot answer now: {reason}"),
+            _ => answer,
         };
     }
 
-    private static async Task<JsonDocument> QueryLocalAsync(LocalNodeInfo node, string route)
-    {
-        var answer = await LocalNodeFinder.QueryAsync(node.Socket, route);
-        if (!answer.RootElement.TryGetProperty("reason", out var reason)) return answer;
-        throw answer.RootElement.TryGetProperty("invalid", out _) ? HostException.Usage($"{reason}")
-            : answer.RootElement.TryGetProperty("notFound", out _) ? HostException.Failed($"{reason}")
-            : HostException.Failed($"{node.Name} cannot answer now: {reason}");
-    }
-
-    /// <exception cref="HostException">The node does not respond.</exception>
-    public async Task<JsonDocument> QueryAsync(string route)
+    private async Task<NodeAnswer<T>> ReadAsync<T>(Task<ReadOnlyMemory<byte>> response, Type type, TimeSpan timeout)
     {
         try
         {
-            return await _query(route);
+            var json = await response;
+            return new((T)AdminJson.Read(json.Span, type), json);
         }
         catch (Exception e)
             when (e is SocketException or IOException or JsonException or HttpRequestException
@@ -101,7 +123,8 @@ internal sealed class NodeClient
         {
             var reason = e switch
             {
-                OperationCanceledException => $"timed out after {Timeout.TotalSeconds:0} s.",
+                OperationCanceledException => $"timed out after {timeout.TotalSeconds:0} s.",
+                JsonException when IsDashboard => $"{DashboardClient.NotADashboard}, or it requires a login.",
                 HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } => e.Message,
                 HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
                     $"the TLS handshake failed: {ExceptionText.WithCauses(e)}",
@@ -117,18 +140,16 @@ internal sealed class NodeClient
     /// because every node replicates them all. It also works for a job's status: the short-lived node has no store, so
     /// it forwards that query to a peer that has one.
     /// </summary>
-    private static async Task<JsonDocument> QueryByJoiningAsync(string address, string route, string silentNote)
+    private static async Task<ReadOnlyMemory<byte>> QueryByJoiningAsync(
+        string address, OperatorQuery query, Parameters parameters, string silentNote)
     {
-        if (route.Split('?') is [AdminQueryNames.JobStatus, var query])
-            return JsonDocument.Parse(NodeStateJsonWriter.ObjectOf(await TransientNode.RunAsync(
-                address, flood => JobStatusView.ReadAsync(flood, new ListQuery(query), CancellationToken.None),
-                JsonResponseReader.Timeout)));
-        if (route != AdminQueryNames.Data)
+        if (query != OperatorQueries.Data && query != OperatorQueries.JobStatus)
             throw HostException.Usage(
                 $"{address} is not one of your local nodes.{LocalNodeFinder.HostlessNote} Other nodes answer this "
                     + "query only at their dashboard URL (see --http): --node http://HOST:PORT"
                     + $"{(silentNote.Length > 0 ? "." : "")}{silentNote}");
-        var data = await TransientNode.RunAsync(address, flood => flood.DataAsync(), JsonResponseReader.Timeout);
-        return JsonDocument.Parse(NodeStateJsonWriter.ObjectOf(json => NodeStateJsonWriter.Data(json, data)));
+        return AdminJson.BytesOf(await TransientNode.RunAsync(
+            address, flood => query.ReadAsync(new(flood), new(QueryStringOf(parameters)), CancellationToken.None),
+            JsonResponseReader.Timeout));
     }
 }

@@ -1,5 +1,3 @@
-using System.Text.Json;
-using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
 using static FloodActors.Host.Commands.JsonFieldFormatter;
 
@@ -19,41 +17,25 @@ internal static class NodesCommand
     public static async Task<int> Run(string? node, bool json)
     {
         var client = await NodeClient.FindAsync(node);
-        var answer = await client.QueryAsync(AdminQueryNames.Nodes);
+        var answer = await client.QueryAsync<NodesJson>(OperatorQueries.Nodes);
         for (var waited = TimeSpan.Zero; waited < AdvertisementTimeout
-            && NodesOf(answer).Any(HasNoAdvertisement); waited += PollInterval)
+            && answer.Value.Nodes.Any(one => one.Since is null); waited += PollInterval)
         {
             await Task.Delay(PollInterval);
-            answer.Dispose();
-            answer = await client.QueryAsync(AdminQueryNames.Nodes);
+            answer = await client.QueryAsync<NodesJson>(OperatorQueries.Nodes);
         }
-        using (answer)
-        {
-            if (json) Console.Out.WriteLine(TerminalSafeJson.TextOf(answer.RootElement));
-            else Print([.. NodesOf(answer).OrderBy(one => Text(one, "name"), StringComparer.Ordinal)]);
-        }
-        return ExitCodes.Done;
+        return answer.Print(json, LinesOf);
     }
 
-    private static IEnumerable<JsonElement> NodesOf(JsonDocument answer) =>
-        answer.RootElement.GetProperty("nodes").EnumerateArray();
-
-    private static bool HasNoAdvertisement(JsonElement node) => !node.TryGetProperty("since", out _);
-
-    private static void Print(IReadOnlyList<JsonElement> nodes)
+    private static IEnumerable<string> LinesOf(NodesJson answer)
     {
-        var names = nodes.Max(node => Text(node, "name").Length);
-        var addresses = nodes.Max(node => Text(node, "address").Length);
-        foreach (var node in nodes)
-        {
-            var since = node.TryGetProperty("since", out var time)
-                ? $"since {HumanFormat.Time(time.GetDateTimeOffset(), DateTimeOffset.Now)}" : "no details";
-            var links = node.TryGetProperty("links", out var list) ? list.GetArrayLength() : 0;
-            var about = node.TryGetProperty("about", out var details) ? $"  {details.GetRawText()}" : "";
-            var application = OptionalText(node, "application") is { } name ? $"  app {name}" : "";
-            Console.Out.WriteLine(TerminalSanitizer.Of(
-                $"{Text(node, "name").PadRight(names)}  {Text(node, "address").PadRight(addresses)}  {since}, "
-                + $"{Plural.Count(links, "link")}{about}{application}"));
-        }
+        var names = answer.Nodes.Max(node => node.Name.Length);
+        var addresses = answer.Nodes.Max(node => node.Address.Length);
+        return answer.Nodes.OrderBy(node => node.Name, StringComparer.Ordinal).Select(node =>
+            $"{node.Name.PadRight(names)}  {node.Address.PadRight(addresses)}  "
+            + (Time(node.Since) is { } since ? $"since {since}" : "no details")
+            + $", {Plural.Count(node.Links?.Count ?? 0, "link")}"
+            + (node.About is { } about ? $"  {about.GetRawText()}" : "")
+            + (node.Application is { } application ? $"  app {application}" : ""));
     }
 }

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using FloodActors.Host.Output;
 using FloodActors.Host.Terminal;
@@ -13,64 +12,38 @@ internal static class QueryCommands
     /// <summary>Implements <c>flood peers</c>.</summary>
     public static async Task<int> Peers(string? node, bool json)
     {
-        using var answer = await NodeClient.QueryAsync(node, AdminQueryNames.Peers);
-        if (json)
-        {
-            Console.Out.WriteLine(TerminalSafeJson.TextOf(answer.RootElement));
-            return ExitCodes.Done;
-        }
-        var peers = answer.RootElement.GetProperty("peers").EnumerateArray().Select(PeerOf).ToList();
+        var answer = await NodeClient.QueryAsync<PeersJson>(node, OperatorQueries.Peers);
+        if (json) return answer.Print(asJson: true, _ => []);
         using var sink = new BufferedLineWriter(StandardOutput.Open());
-        new TextOutput(sink, TerminalCapabilities.Detect(), TerminalCapabilities.Width).Peers(peers);
+        new TextOutput(sink, TerminalCapabilities.Detect(), TerminalCapabilities.Width).Peers(answer.Value);
         return ExitCodes.Done;
     }
 
     /// <summary>Implements <c>flood keys</c>, which prints a tab-separated topic and key on each line.</summary>
     public static async Task<int> Keys(string? node, IReadOnlyList<string> topics, bool json)
     {
-        using var answer = await NodeClient.QueryAsync(node, AdminQueryNames.Data);
-        foreach (var value in Latest(answer).Where(value => TopicPattern.MatchesAny(topics, Text(value, "topic"))))
+        foreach (var value in (await LatestAsync(node)).Where(value => TopicPattern.MatchesAny(topics, value.Topic)))
             Console.Out.WriteLine(
-                json ? TerminalSafeJson.TextOf(value)
-                : TerminalSanitizer.Of($"{Text(value, "topic")}\t{Text(value, "key")}"));
+                json ? TerminalSafeJson.TextOf(value) : TerminalSanitizer.Of($"{value.Topic}\t{value.Key}"));
         return ExitCodes.Done;
     }
 
     /// <summary>Implements <c>flood get</c>, which prints the latest value of a key.</summary>
     public static async Task<int> Get(string? node, string topic, string key, bool json)
     {
-        using var answer = await NodeClient.QueryAsync(node, AdminQueryNames.Data);
-        var found = Latest(answer).FirstOrDefault(value => Text(value, "topic") == topic && Text(value, "key") == key);
-        if (found.ValueKind == JsonValueKind.Undefined)
-            throw HostException.Failed($"the topic {topic} has no key {key}.");
-        var payload = found.GetProperty("payload");
+        var found = (await LatestAsync(node)).FirstOrDefault(value => value.Topic == topic && value.Key == key)
+            ?? throw HostException.Failed($"the topic {topic} has no key {key}.");
+        var payload = found.Payload.Value;
         Console.Out.WriteLine(
             json ? TerminalSafeJson.TextOf(found)
-            : payload.ValueKind != JsonValueKind.String ? TerminalSafeJson.TextOf(payload)
+            : payload.ValueKind != JsonValueKind.String ? TerminalSafeJson.TextOf(found.Payload)
             : Console.IsOutputRedirected ? payload.GetString()
             : TerminalSanitizer.Of(payload.GetString()!));
         return ExitCodes.Done;
     }
 
     /// <summary>Returns the latest values, without the tombstones that the response also contains.</summary>
-    private static IEnumerable<JsonElement> Latest(JsonDocument data) =>
-        data.RootElement.TryGetProperty("latest", out var latest)
-            ? latest.EnumerateArray().Where(value => !value.TryGetProperty("removed", out _))
-            : [];
-
-    private static string Text(JsonElement value, string name) =>
-        value.TryGetProperty(name, out var text) ? text.GetString() ?? "" : "";
-
-    private static PeerInfo PeerOf(JsonElement peer) => new(
-        Text(peer, "peer"),
-        Text(peer, "address"),
-        peer.GetProperty("connected").GetBoolean(),
-        peer.GetProperty("dialled").GetBoolean(),
-        peer.TryGetProperty("since", out var since)
-            ? DateTimeOffset.Parse(since.GetString()!, CultureInfo.InvariantCulture)
-            : default,
-        peer.GetProperty("behind").GetInt64(),
-        peer.GetProperty("forwarded").GetInt64(),
-        peer.GetProperty("received").GetInt64(),
-        peer.GetProperty("duplicates").GetInt64());
+    private static async Task<IEnumerable<MessageJson>> LatestAsync(string? node) =>
+        (await NodeClient.QueryAsync<DataJson>(node, OperatorQueries.Data)).Value.Latest
+            ?.Where(value => value.Removed is not true) ?? [];
 }

@@ -1,6 +1,7 @@
 using System.Text;
 using System.Text.Json;
 using FloodActors.Hosting.Admin;
+using FloodActors.Jobs;
 
 namespace FloodActors.Host.Tests.Queries;
 
@@ -16,7 +17,7 @@ public sealed class AdminJsonTests
         "deadLetters":3,"members":[{"node":"a","self":true,"state":"no-quorum","partitions":4,"inFlight":5}],
         "quorum":null,"healthy":false,"problems":["\"x\""]}]}
         """,
-        json => AdminJson.WriteGroups(json,
+        GroupsJson.Of(
         [
             new("b<é>", null)
             {
@@ -32,7 +33,7 @@ public sealed class AdminJsonTests
         {"nodes":[{"name":"b","address":"h:2"},{"name":"é","address":"h:1","self":true,
         "since":"2026-01-02T03:04:05+01:00","links":["h:2"],"shares":["o/b"],"answers":["q"],"about":{"Zone":[null]}}]}
         """,
-        json => AdminJson.WriteNodes(json,
+        NodesJson.Of(
         [
             new("h:2", "b"),
             new("h:1", "é")
@@ -49,8 +50,7 @@ public sealed class AdminJsonTests
         "since":"2026-01-02T02:04:05.0000000Z","behind":1,"forwarded":2,"received":3,"duplicates":4,"eagerRoutes":5,
         "lazyRoutes":6}]}
         """,
-        json => AdminJson.WritePeers(
-            json, [new("a", "h:1", true, false, Time, 1, 2, 3, 4) { EagerRoutes = 5, LazyRoutes = 6 }]));
+        PeersJson.Of([new("a", "h:1", true, false, Time, 1, 2, 3, 4) { EagerRoutes = 5, LazyRoutes = 6 }]));
 
     [Fact]
     public void Subscribers_have_every_field() => AssertJson(
@@ -58,18 +58,26 @@ public sealed class AdminJsonTests
         {"subscribers":[{"subscriber":"s","topic":null,"present":true,"behind":1,"oldest":null,"runningMs":2000,
         "setAside":3,"trouble":null}]}
         """,
-        json => AdminJson.WriteSubscribers(
-            json, [new("s", null, true, 1, Time) { Running = TimeSpan.FromSeconds(2), SetAside = 3 }]));
+        SubscribersJson.Of([new("s", null, true, 1, Time) { Running = TimeSpan.FromSeconds(2), SetAside = 3 }]));
 
-    private static void AssertJson(string expected, Action<Utf8JsonWriter> write)
+    [Fact]
+    public void Job_status_has_the_id_the_position_and_every_field_of_the_public_type() => Assert.Equal(
+        ["id", "position", .. JobJsonContext.Default.JobStatus.Properties.Select(field => field.Name)],
+        AdminJson.Default.JobStatusJson.Properties.Select(field => field.Name));
+
+    [Fact]
+    public void Pause_result_has_the_list_that_the_previous_release_reads() => AssertJson(
+        """{"groups":[],"unsupported":[],"unconfirmed":["a"]}""", new PauseResultJson([], [], ["a"]));
+
+    [Fact]
+    public void Payload_that_was_read_is_written_unchanged_at_the_largest_depth()
     {
-        using var stream = new MemoryStream();
-        using (var json = new Utf8JsonWriter(stream, NodeStateJsonWriter.Options))
-        {
-            json.WriteStartObject();
-            write(json);
-            json.WriteEndObject();
-        }
-        Assert.Equal(expected.ReplaceLineEndings(""), Encoding.UTF8.GetString(stream.ToArray()));
+        var payload = $"{new string('[', 512)}1.0,\"\\u00e9é\"{new string(']', 512)}";
+        var json = $$"""{"event":"message","peer":null,"origin":"o","payload":{{payload}},"hops":0}""";
+
+        AssertJson(json, AdminJson.Read(Encoding.UTF8.GetBytes(json), typeof(MessageJson)));
     }
+
+    private static void AssertJson(string expected, object record) =>
+        Assert.Equal(expected.ReplaceLineEndings(""), Encoding.UTF8.GetString(AdminJson.BytesOf(record).Span));
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using FloodActors.Host.Commands;
+using FloodActors.Hosting.Admin;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
@@ -22,7 +23,7 @@ public sealed class DashboardClientTests
         await app.StartAsync();
 
         var client = await NodeClient.FindAsync(app.Urls.Single());
-        var error = await Assert.ThrowsAsync<HostException>(() => client.QueryAsync("peers"));
+        var error = await Assert.ThrowsAsync<HostException>(() => client.QueryAsync<PeersJson>(OperatorQueries.Peers));
 
         Assert.Contains("the TLS handshake failed: The remote certificate is invalid", error.Message);
     }
@@ -37,6 +38,7 @@ public sealed class DashboardClientTests
         app.MapGet("/Account/Login", Respond("<html>"));
         app.MapGet("/page/api/peers", Respond("<html>"));
         app.MapGet("/array/api/peers", Respond("[]"));
+        app.MapGet("/object/api/peers", Respond("{}"));
         app.MapGet("/new/api/peers", Respond("{\"peers\":[]}"));
         app.MapGet("/old/api/peers", context => Results.Redirect("/new/api/peers").ExecuteAsync(context));
         await app.StartAsync();
@@ -45,11 +47,11 @@ public sealed class DashboardClientTests
         Assert.Contains($"redirects to {url}/Account/Login, which looks like a login page", await ErrorOf("cookie"));
         Assert.Contains("it is not a node's dashboard URL", await ErrorOf("page"));
         Assert.Contains("it is not a node's dashboard URL", await ErrorOf("array"));
-        using var moved = await Query("old");
-        Assert.Equal(0, moved.RootElement.GetProperty("peers").GetArrayLength());
+        Assert.Contains("it is not a node's dashboard URL", await ErrorOf("object"));
+        Assert.Empty((await Query("old")).Value.Peers);
 
-        async Task<System.Text.Json.JsonDocument> Query(string path) =>
-            await (await NodeClient.FindAsync($"{url}/{path}")).QueryAsync("peers");
+        async Task<NodeAnswer<PeersJson>> Query(string path) =>
+            await (await NodeClient.FindAsync($"{url}/{path}")).QueryAsync<PeersJson>(OperatorQueries.Peers);
 
         async Task<string> ErrorOf(string path) => (await Assert.ThrowsAsync<HostException>(() => Query(path))).Message;
 

@@ -1,7 +1,5 @@
-using System.Buffers;
 using System.Diagnostics;
 using System.Text;
-using System.Text.Json;
 using FloodActors.Hosting.Admin;
 using FloodActors.Payloads;
 
@@ -98,27 +96,22 @@ public sealed class EventJsonTests
             KeyBytes = 8, Rejected = new Dictionary<RejectReason, long> { [RejectReason.TooLarge] = 9 },
             Store = new StoreStats { Messages = 1, Bytes = 2, Unsaved = 3, Behind = TimeSpan.FromSeconds(4) },
         };
-        var counters = string.Concat(CounterInfo.All.Select(one => $"\"{StatsJsonFields.NameOf(one.Name)}\":0,"));
+        var counters = string.Concat(CounterInfo.All.Select(one => $"\"{StatsJson.NameOf(one.Name)}\":0,"));
         const string Rest =
             """
             "peers":1,"logCount":2,"logBytes":3,"retainedBytes":4,"seen":5,"appendsWaiting":6,"keys":7,"keyBytes":8,
             "spared":0,"isCaughtUp":false,"rejected":{"tooLarge":9},
             "store":{"messages":1,"bytes":2,"unsaved":3,"behindMs":4000,"oldest":null,"failure":null}
             """;
-        Assert.Equal(counters + Rest.ReplaceLineEndings(""), JsonOf(json => NodeStateJsonWriter.Stats(json, stats)));
-        Assert.EndsWith("\"rejected\":{}", JsonOf(json => NodeStateJsonWriter.Stats(json, new FloodStats())));
+        Assert.Equal($"{{{counters}{Rest.ReplaceLineEndings("")}}}", JsonOf(StatsJson.Of(stats)));
+        Assert.EndsWith("\"rejected\":{}}", JsonOf(StatsJson.Of(new FloodStats())));
     }
 
     private static FloodMessage Message(ReadOnlySpan<byte> body, PayloadKind kind = PayloadKind.Text) =>
         new(default, kind, body.ToArray(), new Origin(1, "o", ""), 0, Received.UtcTicks, null, 0, Decoder);
 
     private static void AssertEvent(string expected, FloodEvent happened, int maxBytes = int.MaxValue) =>
-        Assert.Equal(expected, JsonOf(json => NodeStateJsonWriter.Event(json, happened, maxBytes)));
+        Assert.Equal(expected, JsonOf(EventView.RecordOf(happened, maxBytes)));
 
-    private static string JsonOf(Action<Utf8JsonWriter> write)
-    {
-        var output = new ArrayBufferWriter<byte>();
-        using (var json = new Utf8JsonWriter(output, NodeStateJsonWriter.Options)) write(json);
-        return Encoding.UTF8.GetString(output.WrittenSpan);
-    }
+    private static string JsonOf(object record) => Encoding.UTF8.GetString(AdminJson.BytesOf(record).Span);
 }

@@ -48,7 +48,7 @@ public sealed class GroupsCommandTests
     {
         var group = Groups[0] with { InFlight = 0, Members = [new("a") { IsSelf = true }, new("b") { InFlight = 2 }] };
 
-        Assert.Contains(", 2 in flight,", GroupsCommand.LinesOf(JsonOf([group])).First());
+        Assert.Contains(", 2 in flight,", GroupsCommand.LinesOf(GroupsJson.Of([group])).First());
     }
 
     [Fact]
@@ -63,7 +63,7 @@ public sealed class GroupsCommandTests
             "  member   a    active, owns the task",
             "  member   bob  active, waiting",
         ],
-        GroupsCommand.LinesOf(JsonOf(Groups)));
+        new NodeAnswer<GroupsJson>(GroupsJson.Of(Groups), default).Lines(asJson: false, GroupsCommand.LinesOf));
 
     [Fact]
     public void Groups_command_lists_the_members_of_each_application()
@@ -71,19 +71,20 @@ public sealed class GroupsCommandTests
         GroupMemberStatus[] members =
         [
             new("a") { Application = "Shop" }, new("b") { Application = "Mail" }, new("c") { Application = "Shop" },
-            new("earlier-release"),
+            new("without-a-name"),
         ];
 
-        var groups = JsonOf([new("cleanup", null) { Members = members }]);
+        GroupStatus[] groups = [new("cleanup", null) { Members = members }];
 
-        Assert.Equal("Shop", groups[0].GetProperty("members")[0].GetProperty("application").GetString());
-        Assert.Equal(["  app      Shop on a, c", "  app      Mail on b"], GroupsCommand.LinesOf(groups).Skip(5));
+        Assert.Equal("Shop", JsonOf(groups)[0].GetProperty("members")[0].GetProperty("application").GetString());
+        Assert.Equal(
+            ["  app      Shop on a, c", "  app      Mail on b"], GroupsCommand.LinesOf(GroupsJson.Of(groups)).Skip(5));
     }
 
     [Fact]
     public void Groups_command_shows_the_messages_that_were_passed_over_on_a_guess()
     {
-        var json = JsonElement.Parse($$"""[{"passedOverByGuess":1200,{{JsonOf(Groups)[0].GetRawText()[1..]}}]""");
+        var json = new GroupsJson([GroupsJson.Of(Groups).Groups[0] with { PassedOverByGuess = 1200 }]);
         Assert.Contains(
             "  guessed  1,200 messages passed over on a guess; the members' logs name the types",
             GroupsCommand.LinesOf(json));
@@ -122,15 +123,6 @@ public sealed class GroupsCommandTests
         }
     }
 
-    private static JsonElement JsonOf(IReadOnlyList<GroupStatus> groups)
-    {
-        using var stream = new MemoryStream();
-        using (var json = new Utf8JsonWriter(stream, NodeStateJsonWriter.Options))
-        {
-            json.WriteStartObject();
-            AdminJson.WriteGroups(json, groups);
-            json.WriteEndObject();
-        }
-        return JsonElement.Parse(stream.ToArray()).GetProperty("groups");
-    }
+    private static JsonElement JsonOf(IReadOnlyList<GroupStatus> groups) =>
+        JsonElement.Parse(AdminJson.BytesOf(GroupsJson.Of(groups)).Span).GetProperty("groups");
 }

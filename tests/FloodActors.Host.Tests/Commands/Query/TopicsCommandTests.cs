@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using FloodActors.Host.Commands;
+using FloodActors.Hosting.Admin;
 using static FloodActors.Host.Tests.InProcessCli;
 
 namespace FloodActors.Host.Tests.Queries;
@@ -33,9 +34,9 @@ public sealed class TopicsCommandTests : LocalApplicationTestBase
             "1,200 topics in all; 'flood topics TEXT' finds the others",
             "3 messages in further topics, which the node does not track",
         ],
-        TopicsCommand.LinesOf(JsonElement.Parse(
+        TopicsCommand.LinesOf(AdminJson.TryRead<TopicsJson>(
             """
             {"total":1200,"untracked":3,"topics":[{"topic":null,"messages":0,"rate":0,"last":null,"problem":null,
              "patterns":[">"],"subscriberCount":21,"subscribers":[]}]}
-            """)));
+            """u8)!));
 }

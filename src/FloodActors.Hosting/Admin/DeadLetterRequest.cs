@@ -1,8 +1,7 @@
 using System.Globalization;
 using System.Text.Json;
-using FloodActors.Hosting.Admin;
 
-namespace FloodActors.AspNetCore;
+namespace FloodActors.Hosting.Admin;
 
 /// <summary>Selects a dead-letter queue and messages in it.</summary>
 /// <param name="Group">The name of a consumer group.</param>
@@ -18,9 +17,17 @@ internal sealed record DeadLetterRequest(string? Group, string? Subscription, st
 
     public DeadLetterSearch Search { get; private init; } = new() { Limit = MaxListed, MaxSearchedBytes = 64 << 20 };
 
+    /// <summary>Lists a page of a queue. The parameter <c>id</c> selects one message, with its whole payload.</summary>
+    public static async Task<DeadLettersJson> ListAsync(Flood flood, ListQuery query, CancellationToken cancellation)
+    {
+        var request = Parse(query);
+        var listing = await request.Search.ListAsync(request.QueueOf(flood), cancellation).ConfigureAwait(false);
+        return listing.ToJson(query.PayloadBytes);
+    }
+
     /// <summary>Parses the query string of a request that lists dead letters.</summary>
     /// <exception cref="ArgumentException">The query is invalid. The message is meant for the client.</exception>
-    public static DeadLetterRequest Parse(ListQuery query)
+    private static DeadLetterRequest Parse(ListQuery query)
     {
         var request = new DeadLetterRequest(query["group"], query["subscription"], query.Topic);
         return request with
