@@ -59,12 +59,8 @@ internal sealed class PostMessageEndpoint(Flood flood, FloodPageOptions settings
         {
             // AppendTo encodes the payload before it returns, so the body can then be released. From then on, the
             // message counts against the limit of the node's append queue.
-            var message = PostedMessageParser.Read(Utf8InputConverter.AsUtf8(body.Bytes), flood.Settings.JsonMaxDepth);
+            var message = PostedMessageParser.Read(body.Bytes, flood.Settings.JsonMaxDepth);
             return (editsMap ? await StartEdit(message) : message.AppendTo(flood), default);
-        }
-        catch (FormatException e)
-        {
-            return (null, (StatusCodes.Status400BadRequest, $"The body {e.Message}."));
         }
         catch (Exception e) when (e is ArgumentException or JsonException)
         {

@@ -38,8 +38,10 @@ internal static class PostedMessageParser
     /// <exception cref="ArgumentException">
     /// The body is invalid. The exception's message is meant for the client.
     /// </exception>
-    public static OutgoingMessage Read(in ReadOnlySequence<byte> body, int maxDepth)
+    public static OutgoingMessage Read(ReadOnlySequence<byte> body, int maxDepth)
     {
+        // Utf8JsonReader rejects the byte-order mark that a posted file may have.
+        if (new SequenceReader<byte>(body).IsNext("\uFEFF"u8)) body = body.Slice("\uFEFF"u8.Length);
         if (body.IsEmpty) throw new ArgumentException($"The body is empty. {Usage}");
         try
         {
@@ -52,7 +54,8 @@ internal static class PostedMessageParser
         {
             var bytes = body.ToArray();
             throw new ArgumentException(
-                !Utf8.IsValid(bytes) ? $"The body {Utf8InputConverter.NotUtf8}."
+                !Utf8.IsValid(bytes) || bytes.Contains((byte)0)
+                    ? "The body is not UTF-8. If it is UTF-16 or in a legacy code page, convert it to UTF-8."
                 : e is JsonException syntax
                     ? $"The body is not valid JSON at {JsonSyntaxErrorFormatter.Describe(syntax, bytes, maxDepth)}"
                     : "The body has a string with an unpaired surrogate escape, such as \\ud800.",

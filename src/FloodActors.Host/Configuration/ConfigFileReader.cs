@@ -1,5 +1,5 @@
 using Akka.Configuration;
-using FloodActors.AspNetCore.Input;
+using FloodActors.Host.Input;
 using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
 
@@ -58,11 +58,12 @@ internal static class ConfigFileReader
     {
         try
         {
-            return Utf8InputConverter.Read(File.ReadAllBytes(path));
-        }
-        catch (FormatException e)
-        {
-            throw HostException.Usage($"--config {path} {e.Message}.", e);
+            using var reader = TextInput.Open(File.OpenRead(path));
+            var text = reader.ReadToEnd().Replace("\r\n", "\n", StringComparison.Ordinal).Replace('\r', '\n');
+            foreach (var (index, line) in text.Split('\n').Index())
+                if (TextInput.ProblemWith(line, reader) is { } problem)
+                    throw HostException.Usage($"--config {path} {problem} (line {index + 1}).");
+            return text;
         }
         catch (Exception e)
             when (e is IOException or UnauthorizedAccessException or ArgumentException or NotSupportedException)

@@ -1,4 +1,3 @@
-using FloodActors.AspNetCore.Input;
 using FloodActors.Host.Output;
 
 namespace FloodActors.Host.Input;
@@ -17,17 +16,11 @@ internal sealed class InputLineDispatcher(
     public void ReadAll(Stream stream, bool keepEmpty)
     {
         // Allow one byte more than the message size limit, because "//text" is sent as "/text".
-        var reader = new LineReader(stream, _limit + 1);
-        long number = 0;
-        while (reader.Read() is { } line)
+        foreach (var (number, text, size, problem) in LineReader.Read(stream, _limit + 1))
         {
-            number++;
-            var bytes = line.Bytes.Span;
-            var isEscaped = bytes.StartsWith("//"u8);
-            if (line.Size - (isEscaped ? 1 : 0) > _limit)
-                Reject($"Line {number} is {line.Size} bytes long, and flood.max-message-size is {_limit}.");
-            else if (Utf8InputConverter.TextOf(bytes) is not { } text)
-                Reject($"Line {number} is not valid UTF-8.");
+            if (problem is not null) Reject($"Line {number} {problem}.");
+            else if (size - (text.StartsWith("//", StringComparison.Ordinal) ? 1 : 0) > _limit)
+                Reject($"Line {number} is {size} bytes long, and flood.max-message-size is {_limit}.");
             else if (keepEmpty || !string.IsNullOrWhiteSpace(text)) Handle(text);
         }
         appender.Complete();

@@ -1,77 +1,39 @@
-using FloodActors.AspNetCore.Input;
+using System.Text;
 
 namespace FloodActors.Host.Input;
 
 /// <summary>A line of input.</summary>
-/// <param name="Bytes">
-/// The line without its ending. Valid until the next read; empty if <paramref name="Size"/> exceeds the limit.
-/// </param>
-/// <param name="Size">The original length in bytes.</param>
-internal readonly record struct InputLine(ReadOnlyMemory<byte> Bytes, long Size);
+/// <param name="Number">The line's number, counted from 1.</param>
+/// <param name="Text">The line without its ending; incomplete if <paramref name="Size"/> exceeds the limit.</param>
+/// <param name="Size">The length of the whole line in UTF-8.</param>
+/// <param name="Problem">See <see cref="TextInput.ProblemWith"/>.</param>
+internal readonly record struct InputLine(long Number, string Text, long Size, string? Problem);
 
-/// <summary>Splits a stream into lines, and holds no more than a line of the allowed size in memory.</summary>
-internal sealed class LineReader(Stream stream, int limit)
+/// <summary>
+/// Splits a stream into lines. Unlike <see cref="StreamReader.ReadLine"/>, it holds no more than a line of the allowed
+/// size in memory, and keeps a carriage return within a line.
+/// </summary>
+internal static class LineReader
 {
-    private Stream? _text; // created on the first read, because detecting the encoding may block
-    private byte[] _buffer = new byte[64 << 10];
-    private int _start;
-    private int _end;
-    private bool _ended;
-
-    /// <summary>Returns the next line, or null at the end of the input.</summary>
-    public InputLine? Read()
+    public static IEnumerable<InputLine> Read(Stream stream, int maxBytes)
     {
-        long skippedBytes = 0;
-        var searched = _start;
-        while (true)
+        using var reader = TextInput.Open(stream);
+        for (var number = 1L; ; number++)
         {
-            var feed = _buffer.AsSpan(searched, _end - searched).IndexOf((byte)'\n');
-            if (feed >= 0) return ConsumeLine(searched + feed, 1, skippedBytes);
-            if (_ended) return _end > _start || skippedBytes > 0 ? ConsumeLine(_end, 0, skippedBytes) : null;
-            if (_end - _start > limit + 1L)
+            var (line, size, returns, next) = (new StringBuilder(), 0L, 0L, 0);
+            // Read single characters, because a read of a block can wait for more although a line is complete.
+            while ((next = reader.Read()) is not ('\n' or -1))
             {
-                skippedBytes += _end - _start;
-                _start = _end;
+                size += next < 0x80 ? 1 : next < 0x800 || char.IsSurrogate((char)next) ? 2 : 3;
+                returns = next == '\r' ? returns + 1 : 0;
+                if (size <= maxBytes) line.Append((char)next);
             }
-            var bytesRead = Fill();
-            searched = _end - bytesRead;
+            if (next < 0 && size == 0) yield break;
+            // The carriage return of a Windows line ending is not part of the line.
+            var text = line.ToString().TrimEnd('\r');
+            var problem = number == 1 ? TextInput.ProblemWithStart(text, reader) : TextInput.ProblemWith(text, reader);
+            yield return new(number, text, size - returns, problem);
+            if (next < 0) yield break;
         }
-    }
-
-    private InputLine ConsumeLine(int end, int feed, long skippedBytes)
-    {
-        var line = _buffer.AsMemory(_start, end - _start);
-        _start = end + feed;
-        // The carriage return of a Windows line ending is not part of the line.
-        line = line[..(line.Span.LastIndexOfAnyExcept((byte)'\r') + 1)];
-        var size = skippedBytes + line.Length;
-        return new InputLine(size > limit ? default : line, size);
-    }
-
-    /// <summary>Reads more bytes into the buffer and returns their count.</summary>
-    private int Fill()
-    {
-        if (_start == _end) Shrink();
-        else if (_end == _buffer.Length) CompactOrGrow();
-        _text ??= Utf8InputConverter.AsUtf8(stream);
-        var count = _text.Read(_buffer, _end, _buffer.Length - _end);
-        _ended = count == 0;
-        _end += count;
-        return count;
-    }
-
-    private void Shrink()
-    {
-        (_start, _end) = (0, 0);
-        // A line of megabytes must not keep its large buffer for ever.
-        if (_buffer.Length > 1 << 20) _buffer = new byte[64 << 10];
-    }
-
-    private void CompactOrGrow()
-    {
-        var rest = _end - _start;
-        var target = rest > _buffer.Length / 2 ? new byte[_buffer.Length * 2] : _buffer;
-        Buffer.BlockCopy(_buffer, _start, target, 0, rest);
-        (_buffer, _start, _end) = (target, 0, rest);
     }
 }

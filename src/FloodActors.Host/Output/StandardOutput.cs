@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using FloodActors.AspNetCore.Input;
 
 namespace FloodActors.Host.Output;
 
@@ -14,12 +13,11 @@ internal sealed class BrokenOutputPipeException() : StandardOutputException("the
 /// ignores broken pipes. A <see cref="FileStream"/> tracks its own position, so it overwrites standard error's output
 /// when both are redirected to one file.
 /// </summary>
-internal sealed class StandardOutput : SequentialStream
+internal sealed class StandardOutput : WriteOnlyStream
 {
     private const int Descriptor = 1;
 
     private StandardOutput()
-        : base(FileAccess.Write)
     {
     }
 

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using FloodActors.AspNetCore.Input;
 using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
 
@@ -138,7 +137,7 @@ internal sealed class PromptRenderer(Stream terminal, Func<int> width, LineEdito
         }
     }
 
-    private sealed class AbovePromptOutputStream(PromptRenderer screen) : SequentialStream(FileAccess.Write)
+    private sealed class AbovePromptOutputStream(PromptRenderer screen) : WriteOnlyStream
     {
         public override void Write(ReadOnlySpan<byte> buffer) => screen.Above(buffer);
     }

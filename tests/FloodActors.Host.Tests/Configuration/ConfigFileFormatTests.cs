@@ -10,8 +10,8 @@ public sealed class ConfigFileFormatTests
 
     [Theory]
     [InlineData("utf-8", true), InlineData("utf-16", true), InlineData("utf-16BE", true), InlineData("utf-32", true)]
-    [InlineData("utf-8", false), InlineData("utf-16", false), InlineData("utf-16BE", false)]
-    public void Detectable_Unicode_encodings_and_line_endings_are_read(string encoding, bool hasMark)
+    [InlineData("utf-8", false)]
+    public void UTF8_and_encodings_with_a_mark_are_read_with_any_line_ending(string encoding, bool hasMark)
     {
         var written = Encoding.GetEncoding(encoding);
         foreach (var end in (string[])["\n", "\r\n", "\r"])
@@ -20,6 +20,11 @@ public sealed class ConfigFileFormatTests
             AssertReadable(hasMark ? [.. written.GetPreamble(), .. text] : text);
         }
     }
+
+    [Theory, InlineData("utf-16"), InlineData("utf-16BE")]
+    public void UTF16_file_without_a_mark_is_rejected_with_the_cause(string encoding) => Assert.Contains(
+        "UTF-16 without a byte-order mark",
+        Assert.Throws<HostException>(() => Read(Encoding.GetEncoding(encoding).GetBytes(Text))).Message);
 
     [Fact]
     public void Latin1_file_is_rejected_with_the_line_number()

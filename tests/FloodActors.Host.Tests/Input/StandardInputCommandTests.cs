@@ -50,14 +50,14 @@ public sealed class StandardInputCommandTests
         await a.Type((byte[])[0xFF, .. "\nwindows\r\nlast"u8]);
         a.EndInput();
         await a.Until("the valid lines are appended", () => a.Count("appended") == 2);
-        Assert.Equal("Line 1 is not valid UTF-8.", a.Of("rejected").Single().Reason);
+        Assert.StartsWith("Line 1 is not UTF-8;", a.Of("rejected").Single().Reason);
         Assert.Equal(["windows", "last"], a.Of("appended").Select(e => e.Text));
         await a.Signal(IsInterruptIgnored ? "TERM" : "INT");
         Assert.Equal(0, await a.WaitForExit());
     }
 
     [Theory]
-    [InlineData("utf-8", "\n"), InlineData("utf-16", "\r\n"), InlineData("utf-8", "\r")]
+    [InlineData("utf-8", "\n"), InlineData("utf-16", "\r\n")]
     public async Task Input_encoding_and_line_endings_are_detected(string encoding, string lineEnd)
     {
         await using var a = await NodeProcess.Start("a");

@@ -1,3 +1,4 @@
+using System.Text;
 using System.Threading.Channels;
 using FloodActors.AspNetCore.Input;
 using FloodActors.Host.Input;
@@ -43,24 +44,21 @@ internal static class SendCommandInputReader
     }
 
     /// <summary>Reads all of standard input as one string, without the final line ending.</summary>
-    /// <exception cref="HostException">The input is too long or is not valid UTF-8.</exception>
+    /// <exception cref="HostException">The input is too long or is not valid text.</exception>
     public static async Task<string> ReadStandardInput()
     {
-        var input = Utf8InputConverter.AsUtf8(Console.OpenStandardInput());
-        using var bytes = new MemoryStream();
-        var buffer = new byte[64 << 10];
+        using var input = TextInput.Open(Console.OpenStandardInput());
+        var (all, buffer) = (new StringBuilder(), new char[64 << 10]);
         while (await input.ReadAsync(buffer) is var count and > 0)
         {
-            bytes.Write(buffer, 0, count);
-            if (bytes.Length > MaxBytes)
+            if (all.Append(buffer, 0, count).Length > MaxBytes)
                 throw HostException.Usage(
                     $"standard input is longer than {MaxBytes} bytes, the upper limit of flood.max-message-size.");
         }
-        var length = (int)bytes.Length;
-        if (length > 0 && bytes.GetBuffer()[length - 1] == '\n') length--;
-        if (length > 0 && length < bytes.Length && bytes.GetBuffer()[length - 1] == '\r') length--;
-        return Utf8InputConverter.TextOf(bytes.GetBuffer().AsSpan(0, length)) ?? throw HostException.Usage(
-            "standard input is not valid UTF-8.");
+        var text = all.ToString();
+        return TextInput.ProblemWithStart(text, input) is { } problem
+            ? throw HostException.Usage($"standard input {problem}.")
+            : text switch { [.. var rest, '\r', '\n'] => rest, [.. var rest, '\n'] => rest, _ => text };
     }
 
     private static Stream Open(string path)
@@ -83,15 +81,9 @@ internal static class SendCommandInputReader
     {
         try
         {
-            using var closing = stream;
-            var reader = new LineReader(stream, MaxBytes);
-            long number = 0;
-            while (reader.Read() is { } line)
-            {
-                number++;
-                if (Read(line, number, toMessage, rejectedLines) is not { } message) continue;
-                messages.Add(message with { Line = number });
-            }
+            foreach (var line in LineReader.Read(stream, MaxBytes))
+                if (Read(line, toMessage, rejectedLines) is { } message)
+                    messages.Add(message with { Line = line.Number });
             messages.Complete();
         }
         catch (IOException e)
@@ -101,20 +93,17 @@ internal static class SendCommandInputReader
     }
 
     private static OutgoingMessage? Read(
-        InputLine line, long number, Func<string, OutgoingMessage?> toMessage, RejectedInputLines rejectedLines)
+        InputLine line, Func<string, OutgoingMessage?> toMessage, RejectedInputLines rejectedLines)
     {
-        var text = Utf8InputConverter.TextOf(line.Bytes.Span);
+        var problem = line.Problem ?? (line.Size > MaxBytes ? $"is longer than {MaxBytes} bytes" : null);
         try
         {
-            if (line.Size <= MaxBytes && text is not null) return toMessage(text);
-            rejectedLines.Add(
-                number,
-                line.Size > MaxBytes ? $"it is longer than {MaxBytes} bytes." : $"it {Utf8InputConverter.NotUtf8}.",
-                ExitCodes.Usage);
+            if (problem is null) return toMessage(line.Text);
+            rejectedLines.Add(line.Number, $"it {problem}.", ExitCodes.Usage);
         }
         catch (HostException e)
         {
-            rejectedLines.Add(number, e.Message, e.ExitCode);
+            rejectedLines.Add(line.Number, e.Message, e.ExitCode);
         }
         return null;
     }

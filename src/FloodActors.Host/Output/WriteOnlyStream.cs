@@ -1,14 +1,11 @@
-namespace FloodActors.AspNetCore.Input;
+namespace FloodActors.Host.Output;
 
-/// <summary>
-/// An unbuffered stream that can only be read or only be written. A subclass overrides the span overload of that
-/// operation.
-/// </summary>
-internal abstract class SequentialStream(FileAccess access) : Stream
+/// <summary>An unbuffered stream that can only be written. A subclass overrides the span overload.</summary>
+internal abstract class WriteOnlyStream : Stream
 {
-    public override bool CanRead => access == FileAccess.Read;
+    public override bool CanRead => false;
 
-    public override bool CanWrite => access == FileAccess.Write;
+    public override bool CanWrite => true;
 
     public override bool CanSeek => false;
 
@@ -20,9 +17,7 @@ internal abstract class SequentialStream(FileAccess access) : Stream
         set => throw new NotSupportedException();
     }
 
-    public override int Read(Span<byte> buffer) => throw new NotSupportedException();
-
-    public override int Read(byte[] buffer, int offset, int count) => Read(buffer.AsSpan(offset, count));
+    public override int Read(byte[] buffer, int offset, int count) => throw new NotSupportedException();
 
     public override void Write(ReadOnlySpan<byte> buffer) => throw new NotSupportedException();
 
