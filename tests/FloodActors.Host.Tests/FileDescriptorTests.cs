@@ -48,11 +48,9 @@ public sealed class FileDescriptorTests
             RedirectStandardError = true,
         };
         using var process = Process.Start(start)!;
-        var error = process.StandardError.ReadToEndAsync();
-        var output = process.StandardOutput.ReadToEndAsync();
         await process.StandardInput.WriteLineAsync("/quit");
+        var (_, error) = await process.ReadAllTextAsync();
         await process.WaitForExitAsync();
-        await output;
-        return (process.ExitCode, await error);
+        return (process.ExitCode, error);
     }
 }

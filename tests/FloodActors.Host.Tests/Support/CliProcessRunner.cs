@@ -48,8 +48,7 @@ internal static class CliProcessRunner
         using var process = Process.Start(start)!;
         await process.StandardInput.WriteAsync(input);
         process.StandardInput.Close();
-        var output = process.StandardOutput.ReadToEndAsync();
-        var error = process.StandardError.ReadToEndAsync();
+        var reading = process.ReadAllTextAsync();
         using var timeout = new CancellationTokenSource(2 * TimeSpan.FromSeconds(TestTimeouts.Seconds));
         try
         {
@@ -59,8 +58,9 @@ internal static class CliProcessRunner
         {
             process.Kill(entireProcessTree: true);
             var arguments = string.Join(' ', start.ArgumentList.Skip(1));
-            Assert.Fail($"flood {arguments} did not exit: {await output} {await error}");
+            Assert.Fail($"flood {arguments} did not exit: {await reading}");
         }
-        return (process.ExitCode, await output, await error);
+        var (output, error) = await reading;
+        return (process.ExitCode, output, error);
     }
 }

@@ -38,12 +38,11 @@ internal sealed class TestCertificateAuthority
         var start = new ProcessStartInfo("bash", [Path.GetFullPath("hocon/make-certs.sh"), "certs", "node"])
         {
             WorkingDirectory = folder,
+            RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        using var process = Process.Start(start)!;
-        var error = await process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, error);
+        var run = await Process.RunAndCaptureTextAsync(start);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardError);
         return new TestCertificateAuthority(folder);
     }
 

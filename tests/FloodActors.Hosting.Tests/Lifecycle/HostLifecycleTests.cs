@@ -64,14 +64,8 @@ public sealed class HostLifecycleTests : InFolder
             ["-c", "ulimit -n 600 && exec \"$@\"", "sh", "dotnet",
                 typeof(DescriptorExhaustionProgram).Assembly.Location,
                 DescriptorExhaustionProgram.Name];
-        using var process = Process.Start(new ProcessStartInfo("sh", shell)
-        {
-            RedirectStandardOutput = true, RedirectStandardError = true,
-        })!;
-        var error = process.StandardError.ReadToEndAsync();
-        var output = await process.StandardOutput.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        return (output, await error);
+        var run = await Process.RunAndCaptureTextAsync("sh", shell);
+        return (run.StandardOutput, run.StandardError);
     }
 
     private static bool IsAlarm(LogCollector.Entry entry) => entry.Level >= LogLevel.Warning

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
 
@@ -18,9 +17,7 @@ public static class AlertRules
             rule_files = new[] { FilePath }, evaluation_interval = evaluationInterval, tests = new[] { test },
         }));
 
-        ConcurrentQueue<string> output = [];
-        await using var promtool =
-            new ChildProcess(new ProcessStartInfo("promtool", ["test", "rules", file]), output.Enqueue, output.Enqueue);
-        Assert.True(await promtool.WaitForExitAsync() == 0, string.Join('\n', output));
+        var run = await Process.RunAndCaptureTextAsync("promtool", ["test", "rules", file]);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardOutput + run.StandardError);
     }
 }

@@ -32,12 +32,8 @@ public sealed class ChildProcess : IAsyncDisposable
     public Task OutputEnded { get; }
 
     /// <summary>Sends a Unix signal by name, such as TERM or STOP. Returns false if there is no such process.</summary>
-    public static async Task<bool> SignalAsync(int id, string signal)
-    {
-        using var kill = Process.Start("sh", ["-c", $"kill -{signal} {id}"]);
-        await kill.WaitForExitAsync().ConfigureAwait(false);
-        return kill.ExitCode == 0;
-    }
+    public static async Task<bool> SignalAsync(int id, string signal) =>
+        (await Process.RunAsync("sh", ["-c", $"kill -{signal} {id}"]).ConfigureAwait(false)).ExitCode == 0;
 
     /// <inheritdoc cref="SignalAsync(int, string)"/>
     public Task<bool> SignalAsync(string signal) => SignalAsync(Id, signal);

@@ -59,13 +59,10 @@ public static class Dotnet
         using var process = Process.Start(start)!;
         process.StandardInput.Close();
         var output = new StringBuilder();
-        process.OutputDataReceived += Collect;
-        process.ErrorDataReceived += Collect;
-        process.BeginOutputReadLine();
-        process.BeginErrorReadLine();
         using var deadline = new CancellationTokenSource(timeout);
         try
         {
+            await foreach (var line in process.ReadAllLinesAsync(deadline.Token)) output.AppendLine(line.Content);
             await process.WaitForExitAsync(deadline.Token);
         }
         catch (OperationCanceledException)
@@ -75,10 +72,5 @@ public static class Dotnet
                 $"{program} {string.Join(' ', arguments)} did not end within {timeout}:\n{output}");
         }
         return (process.ExitCode, output.ToString());
-
-        void Collect(object _, DataReceivedEventArgs line)
-        {
-            lock (output) output.AppendLine(line.Data);
-        }
     }
 }
