@@ -29,6 +29,7 @@ internal sealed class SimMaliciousPeer : ISimNetworkEndpoint
             MaxFrame = settings.MaxFrame,
             MaxMessageSize = settings.MaxMessageSize,
             PeerTimeoutMs = 600_000,
+            Capabilities = ProtocolCapabilities.Probe,
         };
         world.Oracle.Model.AddImpostor(_self.Incarnation);
         SendPeriodically();
