@@ -49,7 +49,7 @@ internal sealed class NodeProcess : IAsyncDisposable
     public static Task<NodeProcess> StartIn(string directory, Dictionary<string, string> environment,
         params string[] arguments) => StartOf(null, directory, environment, arguments);
 
-    /// <summary>Starts a node of another release, or of the current build if <c>program</c> is null.</summary>
+    /// <summary>Starts a node of the baseline, or of the current build if <c>program</c> is null.</summary>
     public static Task<NodeProcess> StartOf(string? program, string directory,
         Dictionary<string, string> environment, params string[] arguments) =>
         StartAndReportPid(_ => { }, program, directory, environment, arguments);
