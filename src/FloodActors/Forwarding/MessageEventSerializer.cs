@@ -14,7 +14,7 @@ namespace FloodActors.Forwarding;
 /// only in place of Akka's JSON serializer, which cannot read these types.
 /// </summary>
 /// <remarks>
-/// Hyperion copies the fields of a message and of its decoder. Earlier releases read only that form, so those fields
+/// Hyperion copies the fields of a message and of its decoder. A running node reads only that form, so those fields
 /// must not change.
 /// </remarks>
 internal sealed class MessageEventSerializer : SerializerWithStringManifest

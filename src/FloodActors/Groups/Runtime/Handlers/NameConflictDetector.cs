@@ -20,8 +20,12 @@ internal sealed class NameConflictDetector(
 
     public string? Application => application;
 
-    /// <summary>The hashes of the handler classes, which the member's checkpoints list.</summary>
-    public IReadOnlyList<uint> ClassHashes { get; } = [.. classes.Select(HashOf).Distinct()];
+    /// <summary>
+    /// The hashes of the handler classes, which the member's checkpoints list. This library's scheduler has none,
+    /// because all applications share it, whatever its class is called in their release.
+    /// </summary>
+    public IReadOnlyList<uint> ClassHashes { get; } =
+        [.. classes.Where(type => type.Assembly != typeof(Flood).Assembly).Select(HashOf).Distinct()];
 
     /// <summary>Returns the class that contains a function, instead of the compiler's class for a lambda.</summary>
     public static Type? ClassOf(Delegate function)
