@@ -129,8 +129,7 @@ public sealed partial class Flood
     /// none completes immediately.</para>
     /// <para>
     /// When nodes start together, none has completed its own sync. They count as caught up after one second without new
-    /// data from their peers, or after at most 30 seconds. The same rule applies to a peer on release 0.1.0,
-    /// which cannot signal the end of the sync.
+    /// data from their peers, or after at most 30 seconds.
     /// </para>
     /// <para>The call does not wait for messages that are reported as skipped, not sent or refused.</para></remarks>
     /// <param name="cancellation">Cancels the wait.</param>

@@ -23,7 +23,7 @@ internal sealed class TypedValueWriter<T>(JsonTypeInfo? contract, TypeFamily? de
 
     private static TypedValueWriter<T> OfOtherCodecs => field ??= new(null, TypeFamily.Of(typeof(T), null));
 
-    /// <summary>False if System.Text.Json, and so an earlier release, would refuse an added discriminator.</summary>
+    /// <summary>False if System.Text.Json would refuse an added discriminator.</summary>
     private bool AllowsDiscriminator => declared is { Contract: { PolymorphismOptions: null } members }
         && (members.Options.ReferenceHandler ?? ReferenceHandler.IgnoreCycles) == ReferenceHandler.IgnoreCycles
         && (members.UnmappedMemberHandling ?? members.Options.UnmappedMemberHandling)
@@ -36,7 +36,7 @@ internal sealed class TypedValueWriter<T>(JsonTypeInfo? contract, TypeFamily? de
     /// <param name="value">The value.</param>
     /// <param name="buffer">Holds the bytes until it is disposed.</param>
     /// <param name="addsDiscriminator">
-    /// Whether the JSON gets the discriminator too, for the readers of earlier releases. An append passes false,
+    /// Whether the JSON gets the discriminator too, for readers that see only the JSON. An append passes false,
     /// because its bytes are its id.
     /// </param>
     public TypedValue Write(IFloodCodec<T> codec, T value, EncodeBuffer buffer, bool addsDiscriminator)
