@@ -97,7 +97,7 @@ public sealed class FloodPayload
     /// <example><code>
     /// await flood.AppendAsync(FloodPayload.Text("ping").MayRepeat());
     /// </code></example>
-    public FloodPayload MayRepeat() => new(Kind, Content) { Subject = Subject, MayBeRepeated = true };
+    internal FloodPayload MayRepeat() => new(Kind, Content) { Subject = Subject, MayBeRepeated = true };
 
     /// <summary>Converts a string to a <see cref="Text"/> payload.</summary>
     public static implicit operator FloodPayload(string text) => Text(text);
