@@ -72,7 +72,8 @@ public sealed class ForwardingTests
     [InlineData("json"), InlineData("hyperion")]
     public async Task Context_and_tombstone_keep_their_state(string serializer)
     {
-        await using var node = ClusterNode.Start("node", Using(serializer));
+        // A map opens only once its node has joined the cluster.
+        await using var node = (await ClusterNode.StartCluster(1, Using(serializer)))[0];
         using var inbox = Inbox.Create(node.System);
         using var cancellation = new CancellationTokenSource();
         await node.Flood.Topic<Order>("orders").SubscribeAsync(inbox.Receiver);
