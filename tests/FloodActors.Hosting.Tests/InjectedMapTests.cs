@@ -27,8 +27,9 @@ public sealed class InjectedMapTests
         await topic.AppendAsync(2, "changed");
         await topic.AppendAsync(3, "new");
         await topic.AppendAsync(Undecodable, "damaged");
-        await topic.RemoveKeyAsync("removed");
-        await topic.RemoveKeyAsync("blocker");
+        // A map with the blocking codec could not be opened now.
+        foreach (var key in new[] { "removed", "blocker" })
+            await topic.Flood.Topic<string>("prices").RemoveKeyAsync(key);
         var (single, all) = (await map.GetValueOrDefaultAsync("new"), await map.GetAllAsync());
         var (count, whileBehind) = (all.Count, Describe(all));
         codec.Release();

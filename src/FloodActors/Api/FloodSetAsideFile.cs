@@ -5,9 +5,9 @@ using FloodActors.Storage;
 namespace FloodActors;
 
 /// <summary>
-/// Gives external tools access to the dead-letter queues in a node's store file (<c>flood.store.path</c>). A running
+/// Gives the CLI access to the dead-letter queues in a node's store file (<c>flood.store.path</c>). A running
 /// node picks up retry and discard requests within a few seconds. In the node's own process, use
-/// <see cref="NodeStore.DeadLetters"/>. Requires the FloodActors.Store package.
+/// <see cref="NodeStore.DeadLetters"/>.
 /// </summary>
 internal sealed class FloodSetAsideFile : IDisposable
 {
@@ -41,47 +41,6 @@ internal sealed class FloodSetAsideFile : IDisposable
                 .Select(of => (of.Key.Name, of.Key.Topic, of.Value)).Order(),
         ];
     }
-
-    /// <summary>Lists a durable subscription's dead-letter queue, oldest first.</summary>
-    /// <param name="name">The subscription's name.</param>
-    /// <param name="topic">The subscription's topic; null if it covers all messages.</param>
-    /// <exception cref="FloodStoreException">The file cannot be read, or a dead letter is damaged.</exception>
-    public Task<IReadOnlyList<SetAsideMessage>> SetAsideAsync(string name, string? topic = null) =>
-        SetAsideAsync(name, topic, defect => throw new FloodStoreException(defect));
-
-    /// <summary>Lists the intact messages in a durable subscription's dead-letter queue, oldest first.</summary>
-    /// <param name="name">The subscription's name.</param>
-    /// <param name="topic">The subscription's topic; null if it covers all messages.</param>
-    /// <param name="onDamaged">Called with a description of each damaged dead letter.</param>
-    /// <exception cref="FloodStoreException">The file cannot be read.</exception>
-    public async Task<IReadOnlyList<SetAsideMessage>> SetAsideAsync(
-        string name, string? topic, Action<string> onDamaged)
-    {
-        ArgumentNullException.ThrowIfNull(onDamaged);
-        var query = new DeadLetterQuery(Flood.CheckName(name), topic);
-        var intact = await SetAsideMessage.ReadAsync(_store, query, onDamaged).ConfigureAwait(false);
-        return [.. intact.Select(SetAsideMessage.Of)];
-    }
-
-    /// <summary>
-    /// Requests redelivery of a subscription's dead-lettered messages, immediately or when the subscription next
-    /// starts.
-    /// </summary>
-    /// <param name="name">The subscription's name.</param>
-    /// <param name="topic">The subscription's topic; null if it covers all messages.</param>
-    /// <param name="message">The id of a single message; null for all.</param>
-    /// <returns>The number of messages affected.</returns>
-    /// <exception cref="FloodStoreException">The file cannot be written.</exception>
-    public long Retry(string name, string? topic = null, MessageId? message = null) =>
-        Execute(new DeadLetterCommand(name, topic, message, DeadLetterCause.Asked));
-
-    /// <summary>
-    /// Discards a subscription's dead-lettered messages, so that they are never redelivered. For a consumer group, the
-    /// node replicates the discard to the other nodes as soon as it runs.
-    /// </summary>
-    /// <inheritdoc cref="Retry"/>
-    public long Discard(string name, string? topic = null, MessageId? message = null) =>
-        Execute(new DeadLetterCommand(name, topic, message, DeadLetterCause.None));
 
     /// <inheritdoc/>
     public void Dispose() => _store.Dispose();

@@ -75,7 +75,8 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
         // The first message fills a page.
         foreach (var text in new[] { new string('1', 1 << 20), "two" }) await node.Publish(text);
         using var queues = FloodSetAsideFile.Open(node.File);
-        await Eventually.HoldsAsync(async () => (await queues.SetAsideAsync("billing")).Count == 2, "both have failed");
+        var stored = queues.QueueOf("billing", topic: null, defect => throw new FloodStoreException(defect));
+        await Eventually.HoldsAsync(async () => (await stored.ListAsync()).Count == 2, "both have failed");
         await node.Leave();
         using (var connection = new SqliteStoreConnection(node.File, SqliteOpenMode.ReadWrite))
             connection.Run("UPDATE set_aside SET record = substr(record, 1, 12) WHERE length(record) < 1000");
@@ -101,18 +102,19 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
         await FailEveryMessageAsync(node);
         foreach (var text in new[] { "one", "two", "three" }) await node.Publish(text);
         using var queues = FloodSetAsideFile.Open(node.File);
-        await Eventually.HoldsAsync(async () => (await queues.SetAsideAsync("billing")).Count == 3, "all have failed");
-        var damaged = (await queues.SetAsideAsync("billing")).Single(one => one.Message.AsText() == "two").Message;
+        var stored = queues.QueueOf("billing", topic: null, defect => throw new FloodStoreException(defect));
+        await Eventually.HoldsAsync(async () => (await stored.ListAsync()).Count == 3, "all have failed");
+        var damaged = (await stored.ListAsync()).Single(one => one.Message.AsText() == "two").Message;
         await node.Leave();
         node.DamageDeadLetter(damaged.Position);
 
         using var file = FloodLogFile.Open(node.File);
         var defect = Assert.Single(await file.CheckAsync());
         Assert.StartsWith($"The dead letter {damaged.Id} of the subscriber 'billing' is damaged", defect);
-        var refusal = await Assert.ThrowsAsync<FloodStoreException>(() => queues.SetAsideAsync("billing"));
+        var refusal = await Assert.ThrowsAsync<FloodStoreException>(() => stored.ListAsync());
         Assert.Equal(defect, refusal.Message);
 
-        queues.Retry("billing");
+        await stored.RetryAsync();
         node.Start();
         var handled = new ConcurrentQueue<string>();
         await node.Flood.Topic<string>(">")
@@ -120,7 +122,7 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
         await Eventually.Holds(() => handled.Count >= 2, "the intact dead letters are redelivered");
         Assert.Equal(["one", "three"], handled);
         await Eventually.Holds(() => node.Log.Contains(defect), "the damaged dead letter is logged");
-        Assert.Equal(1, queues.Discard("billing", null, damaged.Id));
+        Assert.Equal(1, await stored.DiscardAsync(damaged.Id));
         Assert.Empty(await file.CheckAsync());
     }
 
@@ -132,8 +134,9 @@ public sealed class ReadOnlyStoreAccessTests : StoreTestBase
         await FailEveryMessageAsync(node);
         foreach (var text in new[] { "one", "two" }) await node.Publish(text);
         using var queues = FloodSetAsideFile.Open(node.File);
-        await Eventually.HoldsAsync(async () => (await queues.SetAsideAsync("billing")).Count == 2, "all have failed");
-        var damaged = (await queues.SetAsideAsync("billing"))[0].Message;
+        var stored = queues.QueueOf("billing", topic: null, defect => throw new FloodStoreException(defect));
+        await Eventually.HoldsAsync(async () => (await stored.ListAsync()).Count == 2, "all have failed");
+        var damaged = (await stored.ListAsync())[0].Message;
         await node.Leave();
         node.DamageDeadLetter(damaged.Position);
 

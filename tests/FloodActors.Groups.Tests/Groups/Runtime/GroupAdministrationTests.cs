@@ -50,7 +50,8 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         if (member != "running") await StopMemberAsync();
         if (member == "offline") await _worker.Abort();
 
-        if (call == "file") await Eventually.Holds(() => Discard(path) == 1, "the row is stored and discarded");
+        if (call == "file")
+            await Eventually.HoldsAsync(async () => await DiscardAsync(path) == 1, "the row is stored and discarded");
         if (call == "store") Assert.Equal(1, await _worker.Flood.Store.DeadLetters("billing", "orders").DiscardAsync());
         if (call == "group") Assert.Equal(1, await DeadLetters.DiscardAsync());
         if (call == "forget") Assert.True(await _worker.Flood.Store.DeleteSubscriptionAsync("billing", "orders"));
@@ -69,7 +70,7 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         var path = _worker.Flood.Settings.StorePath;
         await StopMemberAsync();
         await _worker.Abort();
-        Assert.Equal(1, Discard(path));
+        Assert.Equal(1, await DiscardAsync(path));
         using (var file = FloodSetAsideFile.Open(path)) Assert.Empty(await file.SubscribersAsync());
 
         _worker.Start();
@@ -187,10 +188,10 @@ public sealed class GroupAdministrationTests : InFolder, IAsyncLifetime
         }
     }
 
-    private static long Discard(string path)
+    private static async Task<int> DiscardAsync(string path)
     {
         using var file = FloodSetAsideFile.Open(path);
-        return file.Discard("billing", "orders");
+        return await file.QueueOf("billing", "orders", Assert.Fail).DiscardAsync();
     }
 
     private static Task<bool> DeleteAsync(DurableNode node) => node.Flood.DeleteGroupAsync("orders", "billing");
