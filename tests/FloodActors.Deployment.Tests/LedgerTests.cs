@@ -98,15 +98,16 @@ public sealed class LedgerTests
         AssertVerdict(SubscriberOf(Consumption.Plain) with { RunsDuringLeave = runs }, history, problem);
 
     [Fact]
-    public void Listener_that_subscribes_after_the_catch_up_runs_during_the_leave()
+    public void Loop_that_subscribes_after_the_catch_up_runs_during_the_leave()
     {
         var scenario = Scenario.Draw(5298);
-        var listener = scenario.Workload.SubscribersOf(scenario.Deployment, node: 2)
+        Flow late = new("late", SendingForm.Publish, ReceivingForms.Enumeration, StartTime.AfterSync, Neighbour.None);
+        var loop = (scenario.Workload with { Flows = [late] }).SubscribersOf(scenario.Deployment, node: 2)
             .First(one => one.Start == StartTime.AfterSync)
             with { Name = "main", Topic = Order.Topic };
 
-        AssertVerdict(listener, "stopping 1 2 restart 2 3", problem: null);
-        AssertVerdict(listener, "1 2 restart 2 3", "repeated 1 of shop");
+        AssertVerdict(loop, "stopping 1 2 restart 2 3", problem: null);
+        AssertVerdict(loop, "1 2 restart 2 3", "repeated 1 of shop");
     }
 
     [Fact]

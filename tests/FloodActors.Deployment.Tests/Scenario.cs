@@ -90,6 +90,7 @@ internal sealed record Scenario(
 
         var store = Deployment.Stores == StorePlacement.None ? "without a store" : "with a store";
         if (Workload.CustomPhase) yield return $"Custom phase, in a cluster: {Deployment.Host == HostKind.Cluster}";
+        foreach (var flow in Workload.Gateways) yield return $"Passes through {flow.Form}";
         foreach (var (_, _, form, start, neighbour) in Workload.Flows)
         {
             yield return $"Receives with {form}";

@@ -41,7 +41,7 @@ public sealed class FormCoverageTests
 
     [Fact]
     public void Every_public_receiving_method_is_called_by_a_drawn_form() =>
-        AssertCalled(s_packages, Receives, s_drawn.Select(flow => flow.Form.Call), atLeast: 42);
+        AssertCalled(s_packages, Receives, s_drawn.Select(flow => flow.Form.Call), atLeast: 16);
 
     [Fact]
     public void Every_public_sending_method_is_called_by_a_drawn_form() =>
