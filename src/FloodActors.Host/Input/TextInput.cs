@@ -5,12 +5,12 @@ namespace FloodActors.Host.Input;
 /// <summary>Opens files and standard input as text: UTF-8, unless a byte-order mark names another encoding.</summary>
 internal static class TextInput
 {
-    /// <summary>Stands for invalid UTF-8. Unlike U+FFFD, this noncharacter does not occur in valid texts.</summary>
-    private const char Invalid = '\uFFFF';
+    /// <summary>Stands for invalid UTF-8. Unlike U+FFFD, this pair of noncharacters occurs in no real text.</summary>
+    private const string Invalid = "\uFFFE\uFFFF";
 
     /// <summary>Does not throw, so that the lines around an invalid one can still be read.</summary>
     private static readonly Encoding Utf8 =
-        Encoding.GetEncoding("utf-8", EncoderFallback.ExceptionFallback, new DecoderReplacementFallback($"{Invalid}"));
+        Encoding.GetEncoding("utf-8", EncoderFallback.ExceptionFallback, new DecoderReplacementFallback(Invalid));
 
     public static StreamReader Open(Stream stream) => new(stream, Utf8, bufferSize: 64 << 10);
 

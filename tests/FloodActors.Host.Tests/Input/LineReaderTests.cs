@@ -31,8 +31,8 @@ public sealed class LineReaderTests
     }
 
     [Fact]
-    public void Replacement_character_in_UTF8_is_text() =>
-        Assert.Equal([new(1, "\uFFFD", 3, null)], Read([.. "\uFFFD\n"u8]));
+    public void Replacement_character_and_noncharacter_in_UTF8_are_text() =>
+        Assert.Equal([new(1, "\uFFFD", 3, null), new(2, "\uFFFF", 3, null)], Read([.. "\uFFFD\n\uFFFF\n"u8]));
 
     [Fact]
     public void Long_line_is_measured_but_not_kept() =>

@@ -150,8 +150,9 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
 
     private async Task AskAll()
     {
+        // Subscribers get one extra max-lag for their appends, so a question must outweigh its two answers.
         for (var i = 0; i < Questions; i++)
-            Assert.IsType<Appended>(await Texts.AppendAsync("question " + new string('.', 100)).Soon());
+            Assert.IsType<Appended>(await Texts.AppendAsync("question " + new string('.', 200)).Soon());
     }
 
     private Task Subscribe(Func<Task> answer) =>
