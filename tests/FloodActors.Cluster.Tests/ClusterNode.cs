@@ -60,11 +60,19 @@ internal sealed class ClusterNode : NodeFixture
     public static ClusterNode Start(
         string name, string hocon = "", Func<FloodSettings, FloodSettings>? configure = null,
         Func<ClusterFloodSettings, ClusterFloodSettings>? cluster = null, string flood = Flood.DefaultName,
-        bool hasFloodPhases = false)
+        bool hasFloodPhases = false) => StartIn(CreateSystem(hocon, hasFloodPhases), name, configure, cluster, flood);
+
+    public static ActorSystem CreateSystem(string hocon, bool hasFloodPhases = false)
     {
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(ConfigurationFactory.ParseString(Base));
-        var system = ActorSystem.Create(
+        return ActorSystem.Create(
             "clustered", hasFloodPhases ? config.WithFallback(FloodExtension.DefaultConfig()) : config);
+    }
+
+    public static ClusterNode StartIn(
+        ActorSystem system, string name, Func<FloodSettings, FloodSettings>? configure = null,
+        Func<ClusterFloodSettings, ClusterFloodSettings>? cluster = null, string flood = Flood.DefaultName)
+    {
         var node = new ClusterNode { Name = name, System = system };
         node.Clustered = ClusterFlood.Start(
             system, new FloodCallbacks { OnEvent = node.Events.Enqueue },

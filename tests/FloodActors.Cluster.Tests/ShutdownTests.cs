@@ -65,10 +65,13 @@ public sealed class ShutdownTests
     [Fact]
     public async Task Member_that_has_exited_keeps_its_links_until_its_flood_has_left()
     {
-        await using var leaving = ClusterNode.Start("leaving", LongPhases);
         await using var staying = ClusterNode.Start("staying");
         await staying.Cluster.JoinAsync(staying.Address);
-        await LinkAsync(staying, leaving);
+        // A flood that starts after its member has joined leaves after the cluster's own task in cluster-exiting-done.
+        var system = ClusterNode.CreateSystem(LongPhases);
+        await Akka.Cluster.Cluster.Get(system).JoinAsync(staying.Address);
+        await using var leaving = ClusterNode.StartIn(system, "leaving");
+        await Eventually.Holds(() => staying.Links + leaving.Links == 2, "the nodes are linked");
         FloodExtension.Of(leaving.System).SetFinalFlush(leaving.Flood, async () =>
         {
             await Eventually.Holds(() => staying.Cluster.State.Members.Count == 1, "the member is removed");

@@ -177,7 +177,7 @@ public sealed class MediatorClusterTests
     public async Task Burst_beyond_the_queue_limit_is_dropped_and_reported()
     {
         await using var cluster = new TestCluster(hocon: """
-            flood { on-lag = wait, capacity = 1, max-lag = 4 MiB }
+            flood { on-lag = wait, capacity = 1, max-lag = 4 MiB, listener.batch = 1 }
             flood-pubsub.buffer-size = 64 MiB
             """);
         var system = await cluster.AddAsync();
