@@ -29,26 +29,15 @@ public sealed class AddressSettingsTests
     [InlineData("akka.remote.dot-netty.tcp.flood.max-connections = many", "it must be a whole number")]
     [InlineData("akka.remote.dot-netty.tcp.flood.only-dialled = maybe", "it must be on or off.")]
     [InlineData("flood.mailbox.foreign-limit = many", "it must be a whole number.")]
-    public async Task Invalid_value_is_named_in_the_error(string setting, string expected)
+    [InlineData("akka.remote.dot-netty.tcp.flood.max-conections = 5", "Did you mean max-connections?")]
+    [InlineData("flood.mailbox.foreign-limt = 5", "Did you mean foreign-limit?")]
+    public async Task Invalid_key_or_value_is_named_in_the_error(string setting, string expected)
     {
         using var file = new TempConfigFile(setting);
         var (exitCode, _, error) = await CliProcessRunner.Run("--config", file.Path);
         Assert.Equal(2, exitCode);
         Assert.StartsWith($"flood: {setting.Split(' ')[0]}", error, StringComparison.Ordinal);
         Assert.Contains(expected, error, StringComparison.Ordinal);
-    }
-
-    [Fact]
-    public async Task Misspelt_mailbox_and_transport_keys_cause_warnings_and_the_node_starts()
-    {
-        using var file = new TempConfigFile(
-            "akka.remote.dot-netty.tcp.flood.max-conections = 5\nflood.mailbox.foreign-limt = 5");
-        await using var node = await NodeProcess.StartIn(
-            AppContext.BaseDirectory, new(), "--config", file.Path, "--port", "0");
-        await node.Until(
-            "both keys are reported",
-            () => node.Errors.Contains("Did you mean max-connections?", StringComparison.Ordinal)
-                && node.Errors.Contains("Did you mean foreign-limit?", StringComparison.Ordinal));
     }
 
     /// <summary>Kubernetes sets <c>FLOOD_PORT</c> in every pod if the namespace has a service named flood.</summary>
