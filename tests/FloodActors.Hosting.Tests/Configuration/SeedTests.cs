@@ -14,7 +14,6 @@ public sealed class SeedTests : IDisposable
     private readonly int _seedPort = FreePort.Next();
     private readonly ConcurrentQueue<int> _handled = [];
     private readonly LogCollector _log = new();
-    private readonly LogCollector _information = new() { MinLevel = LogLevel.Information };
     private readonly IHost?[] _hosts = new IHost?[3];
 
     private (string, string) Seeds => ("Seeds", $"127.0.0.1:{_seedPort}");
@@ -104,10 +103,11 @@ public sealed class SeedTests : IDisposable
 
     [Fact]
     [Trait("Tier", "Integration")]
-    public async Task Seed_that_is_listed_under_another_host_name_logs_the_address_to_write()
+    public async Task Seed_that_is_listed_under_another_host_name_works_alone_without_a_warning()
     {
         await StartAsync(0, ("Seeds", $"localhost:{_seedPort}"), ("PeerTimeout", "2s"));
-        await _information.ExpectAsync($"127.0.0.1:{_seedPort}: write that");
+        await FloodOf(0).Topic<int>("jobs").PublishAsync(1);
+        await Eventually.Holds(() => !_handled.IsEmpty, "the job has run");
         Assert.Empty(_log.Warnings);
         await StopAsync(0);
     }
@@ -124,7 +124,7 @@ public sealed class SeedTests : IDisposable
     private Task StartAsync(int instance, params (string, string)[] settings)
     {
         var builder = TestHostBuilder.Create();
-        builder.Logging.AddProvider(_log).AddProvider(_information);
+        builder.Logging.AddProvider(_log);
         builder.Services.AddFloodNode(TestHostHelpers.Configuration(
         [
             ("Port", $"{(instance == 0 ? _seedPort : 0)}"), ("MessageId", "sequence"),
