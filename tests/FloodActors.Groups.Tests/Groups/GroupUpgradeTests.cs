@@ -102,7 +102,10 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.BaselineMember baseline)
         var result = await web.Jobs().CancelAsync(id);
         await web.Flood.ResumeGroupAsync("billing");
 
-        Assert.True(result is { Outcome: JobCommandOutcome.Applied, UnconfirmedMembers: [] }, result.Description);
+        // The outcome is Requested if the owner confirms the request before it has recorded the job's end.
+        Assert.True(
+            result is { Outcome: JobCommandOutcome.Applied or JobCommandOutcome.Requested, UnconfirmedMembers: [] },
+            result.Description);
         await web.Orders.PublishAsync(new Order(OrdersPerProcess + 1, "Ann"));
         await Eventually.Holds(
             () => old.Handled().Exists(call => call.Order == OrdersPerProcess + 1), "the key's next order is handled");
