@@ -22,7 +22,7 @@ public static class Simulator
     /// <exception cref="ArgumentException">
     /// The options contain faults, or a network that loses, repeats or reorders messages, or has limited bandwidth.
     /// </exception>
-    internal static SimulationReport RunDirect(SimulationOptions options,
+    public static SimulationReport RunDirect(SimulationOptions options,
         IProgress<SimulationProgress>? progress = null) => new FaultFreeFastSimulator(options).Run(progress);
 
     /// <summary>

@@ -6,7 +6,7 @@ namespace FloodActors.Simulation;
 /// Generates random scenarios without faults: typical settings, larger networks, links with enough capacity, graceful
 /// joins and leaves, and ordinary client operations.
 /// </summary>
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>The maximum number of deliveries (messages times nodes) in a schedule.</summary>
     private const int MaxDeliveries = 40_000;

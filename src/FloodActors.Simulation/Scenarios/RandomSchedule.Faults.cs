@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     private static List<SimulatedFault> Faults(SeededRandom random, Topology topology)
     {

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>
     /// Whether this seed generates a scenario that stresses expiring keys (<see cref="KeyChurn"/>) instead of the usual

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>Adds keyed values, in some schedules with a small key quota.</summary>
     private static SimulationOptions WithKeys(SimulationOptions options, SeededRandom random, bool isSmall)

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>Gives some keyed values a TTL. Such schedules also skew clocks by days.</summary>
     private static SimulationOptions WithLifetimes(SimulationOptions options, SeededRandom random)

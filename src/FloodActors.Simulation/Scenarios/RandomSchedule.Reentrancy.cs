@@ -1,7 +1,7 @@
 namespace FloodActors.Simulation;
 
 /// <summary>Adds subscribers that await an append from inside their handler.</summary>
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     private static SimulationOptions WithReentrantAppends(SimulationOptions options, SeededRandom random)
     {

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>Occasionally spreads the nodes of a schedule over distant regions.</summary>
     private static SimulationOptions WithRegions(SimulationOptions options, SeededRandom random) =>

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>
     /// Makes one or two nodes append continuously, so that broadcast trees exist and announcements of message ids are

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     private static FloodSettings Settings(SeededRandom random, bool ampleLimits, int largest) =>
         Vary(random, ampleLimits, new FloodSettings

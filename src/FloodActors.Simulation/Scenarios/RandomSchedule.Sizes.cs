@@ -5,7 +5,7 @@ namespace FloodActors.Simulation;
 /// limits. Ten small scenarios take as long as a large one, and find most bugs sooner. The rest are large, because some
 /// bugs need many nodes, messages or hours.
 /// </summary>
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     private static bool IsSmall(ulong seed) => new SeededRandom(seed ^ 0x736D616C6C).Chance(0.95);
 

@@ -1,7 +1,7 @@
 namespace FloodActors.Simulation;
 
 /// <summary>Adds stores, store faults, and long outages of some or all nodes.</summary>
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>
     /// Creates the random scenario for a seed and fault profile, and gives some or all nodes a persistent store.

@@ -1,7 +1,7 @@
 namespace FloodActors.Simulation;
 
 /// <summary>Adds durable subscriptions on nodes with stores.</summary>
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>The time budget for a subscriber to handle all messages.</summary>
     private const long HandlingMs = 8000;

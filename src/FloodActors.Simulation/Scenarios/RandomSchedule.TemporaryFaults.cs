@@ -1,7 +1,7 @@
 namespace FloodActors.Simulation;
 
 /// <summary>Generates schedules with temporary faults, followed by a recovery time and a fault-free period.</summary>
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>
     /// The time allowed for recovery after the last fault. It covers detecting a lost link (<c>peer-timeout</c>) and

@@ -1,6 +1,6 @@
 namespace FloodActors.Simulation;
 
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>
     /// A topic that some nodes do not store, or retain only briefly. Any node is allowed to miss its messages, because

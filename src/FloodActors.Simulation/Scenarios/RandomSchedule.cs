@@ -7,7 +7,7 @@ namespace FloodActors.Simulation;
 /// bursts of appends, every client operation, and every kind of fault. In half of the scenarios all messages fit into
 /// the logs, so every node must end up with every message.
 /// </summary>
-internal static partial class RandomSchedule
+public static partial class RandomSchedule
 {
     /// <summary>Creates the simulation for a seed. The same seed always gives the same simulation.</summary>
     public static SimulationOptions Create(ulong seed) => Create(seed, Weather.Rough);

@@ -4,7 +4,7 @@ namespace FloodActors.Simulation;
 /// Minimizes a failing simulation by delta debugging: removes faults, client operations, appends, per-node settings and
 /// network faults for as long as the same guarantee is violated.
 /// </summary>
-internal static class Shrinker
+public static class Shrinker
 {
     private const int OtherSeeds = 4;
 

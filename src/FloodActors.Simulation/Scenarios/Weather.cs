@@ -4,7 +4,7 @@ namespace FloodActors.Simulation;
 /// The fault profile of a randomly generated simulation: continuous, temporary or no faults. It also determines which
 /// deadlines are checked.
 /// </summary>
-internal enum Weather
+public enum Weather
 {
     /// <summary>Every kind of fault, throughout the run. All nodes must have caught up by the end.</summary>
     Rough,
