@@ -34,7 +34,8 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
             folder,
             packages.Libraries.Where(package => !s_onExtensions10.Concat(s_hosting).Contains(package.Id)),
             s_olderDependencies);
-        var output = await packages.RunAsync(folder, "dotnet", "restore");
+        // NU1510 reports that the framework already contains one of the older packages.
+        var output = await packages.RunAsync(folder, "dotnet", "restore", "-p:NoWarn=NU1510");
         Assert.DoesNotContain("NU1605", output, StringComparison.Ordinal);
     }
 
