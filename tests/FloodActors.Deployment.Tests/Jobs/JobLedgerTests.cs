@@ -172,6 +172,35 @@ public sealed class JobLedgerTests
         AssertProblem(problem, JobRules.FindViolations(_ledger));
     }
 
+    [Theory]
+    [InlineData(95, null), InlineData(99, "logged")]
+    public void Only_the_last_node_to_leave_may_keep_messages_in_its_store(int peerStopsAt, string? problem)
+    {
+        var ledger = new Ledger();
+        NodeRun node = new(0, "node0.1", subscribers: []) { StartedAt = 0 },
+            peer = new(1, "node1.1", subscribers: []) { StartedAt = 0 },
+            restarted = new(0, "node0.2", subscribers: []) { StartedAt = At(104) };
+        ledger.Runs.AddRange(node, peer, restarted);
+        node.Record("@ 0 ready");
+        node.Record($"@ {At(95)} stopping");
+        node.Record("fail: Flood 'default' has left. They are only in this node's store.");
+        node.RecordExit(At(98));
+        peer.Record($"@ {At(peerStopsAt)} stopping");
+        peer.RecordExit(At(100));
+
+        AssertProblem(problem, JobRules.FindViolations(ledger));
+    }
+
+    [Theory]
+    [InlineData(false, null), InlineData(true, "logged")]
+    public void Error_of_a_failed_start_is_no_broken_rule(bool wasReady, string? problem)
+    {
+        if (wasReady) _peer.Record("@ 0 ready");
+        _peer.Record("fail: Cannot listen on 127.0.0.1:24614: the port is in use.");
+
+        AssertProblem(problem, JobRules.FindViolations(_ledger));
+    }
+
     [Fact]
     public void Sample_draws_every_event_and_pause()
     {

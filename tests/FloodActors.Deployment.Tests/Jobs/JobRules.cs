@@ -5,6 +5,12 @@ namespace FloodActors.Deployments;
 /// <summary>The ledger's rules for the pauses, stops and logs of a <see cref="JobScenario"/>.</summary>
 internal static class JobRules
 {
+    /// <summary>
+    /// Marks the error of a node that has left with messages that no peer has. When all nodes stop together, the last
+    /// one still publishes due reminders. <see cref="ScheduleLedger"/> checks that they arrive after the restart.
+    /// </summary>
+    private const string OnlyInStore = "They are only in this node's store";
+
     /// <summary>Leaves room for a busy machine, but not for the host's shutdown timeout of 30 s.</summary>
     private static readonly TimeSpan s_maxStop = TimeSpan.FromSeconds(20);
 
@@ -51,11 +57,17 @@ internal static class JobRules
         where duration > s_maxStop
         select $"{run.Name} took {duration.TotalSeconds:F1} s to stop.";
 
+    /// <summary>The runner reports a failed start under its own verdict, together with the node's log.</summary>
     private static IEnumerable<string> FindWarnings(this Ledger ledger) =>
         from run in ledger.Runs
+        where run is not { ReadyAt: null, ExitedAt: not null }
         from warning in run.Warnings
-        where !s_peerWarnings.Any(warning.Contains)
+        where !s_peerWarnings.Any(warning.Contains) && !(warning.Contains(OnlyInStore) && ledger.HasNoPeerStayed(run))
         select $"{run.Name} logged: {warning}";
+
+    /// <summary>True if every other node that was running at the end of a run had begun to stop by then.</summary>
+    private static bool HasNoPeerStayed(this Ledger ledger, NodeRun run) => run.ExitedAt is { } end && ledger.Runs
+        .All(other => other.StartedAt > end || (other.StoppingAt ?? other.ExitedAt) <= end);
 
     private static IEnumerable<T> Observed<T>(this Ledger ledger) =>
         ledger.Runs.SelectMany(run => run.Observations).OfType<T>();
