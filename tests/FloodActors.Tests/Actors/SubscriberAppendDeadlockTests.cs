@@ -34,10 +34,25 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
     public async Task Two_callbacks_that_await_their_own_appends_do_not_deadlock()
     {
         var answers = new SuccessfulAppendCountdown(2 * Questions);
-        for (var i = 0; i < 2; i++) await Subscribe(async () => answers.Add(await Texts.AppendAsync("answer")));
+        for (var i = 0; i < 2; i++) await Subscribe(async () => answers.Add(await _flood.AppendAsync("answer")));
         await AskAll();
         await answers.All.Soon();
         Assert.Equal(0, _skipped);
+    }
+
+    [Fact]
+    public async Task Callback_that_appends_more_than_the_extra_retention_gets_a_loss_notice_instead_of_a_deadlock()
+    {
+        var blocked = WhenAppendsAreBlocked();
+        await Subscribe(async () =>
+        {
+            await blocked;
+            for (var i = 0; i < 10; i++) Assert.IsType<Appended>(await _flood.AppendAsync(new string('.', 2000)));
+        });
+
+        await AskAll();
+
+        await Eventually.Holds(() => Interlocked.Read(ref _skipped) > 0, "the subscriber has a loss notice");
     }
 
     [Fact, Trait("Tier", "Integration")]
@@ -47,7 +62,7 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
         await Texts.OnEachAsync(
             text =>
             {
-                if (IsQuestion(text.Message)) answers.Add(Texts.AppendAsync("answer").GetAwaiter().GetResult());
+                if (IsQuestion(text.Message)) answers.Add(_flood.AppendAsync("answer").GetAwaiter().GetResult());
             },
             CountingLosses);
         await AskAll();
@@ -63,7 +78,7 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
         await Subscribe(() => turn.WaitAsync());
         await Subscribe(async () =>
         {
-            answers.Add(await Texts.AppendAsync("answer"));
+            answers.Add(await _flood.AppendAsync("answer"));
             turn.Release();
         });
         await AskAll();
@@ -150,9 +165,8 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
 
     private async Task AskAll()
     {
-        // Subscribers get one extra max-lag for their appends, so a question must outweigh its two answers.
         for (var i = 0; i < Questions; i++)
-            Assert.IsType<Appended>(await Texts.AppendAsync("question " + new string('.', 200)).Soon());
+            Assert.IsType<Appended>(await Texts.AppendAsync("question " + new string('.', 100)).Soon());
     }
 
     private Task Subscribe(Func<Task> answer) =>
