@@ -75,6 +75,25 @@ public partial class InboxTests
     }
 
     [Fact]
+    public async Task Failed_clean_up_fails_no_step_and_backs_off_with_one_warning()
+    {
+        await InsertReceiptsAsync(1, DateTimeOffset.UnixEpoch);
+        var deletes = new DeleteGate();
+        deletes.Open.SetException(new InvalidOperationException("Permission denied."));
+        var service = await Build(
+            async call =>
+            {
+                await call.StepAsync("first");
+                await call.StepAsync("second");
+            },
+            services => services.AddFloodInbox(Patient).AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)
+                .AddDbContext<WorkDb>(options => Use(options).AddInterceptors(deletes))).StartAsync();
+        await service.RunAsync("a");
+        await ExpectAsync(receipts: 3, "first", "second");
+        Assert.Single(service.Log.With("cannot delete expired receipts"));
+    }
+
+    [Fact]
     [Trait("Tier", "Integration")]
     public async Task Outage_fails_the_attempts_and_the_first_step_after_it_cleans_up()
     {

@@ -2,6 +2,8 @@ using FloodActors.AspNetCore;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Routing.Constraints;
+using Microsoft.AspNetCore.Routing.Patterns;
 using Microsoft.Extensions.Configuration;
 
 namespace FloodActors.Hosting.Tests;
@@ -71,6 +73,24 @@ public sealed class DashboardRouteTests
         using var response = await http.SendAsync(preflight);
 
         Assert.Equal(["application"], response.Headers.GetValues("Answerer"));
+    }
+
+    [Fact]
+    public async Task Every_route_keeps_the_constraints_and_defaults_of_an_enclosing_group()
+    {
+        await using var app = Build();
+        var gate = new BoolRouteConstraint();
+
+        app.MapGroup(RoutePatternFactory.Parse("/{tenant:int}", new { area = "ops" }, new { gate })).MapFlood();
+
+        var endpoints = ((IEndpointRouteBuilder)app).DataSources.SelectMany(source => source.Endpoints).ToList();
+        Assert.NotEmpty(endpoints);
+        Assert.All(endpoints.Select(endpoint => ((RouteEndpoint)endpoint).RoutePattern), pattern =>
+        {
+            Assert.Same(gate, Assert.Single(pattern.ParameterPolicies["gate"]).ParameterPolicy);
+            Assert.Equal("int", Assert.Single(pattern.ParameterPolicies["tenant"]).Content);
+            Assert.Equal("ops", pattern.Defaults["area"]);
+        });
     }
 
     private static async Task<List<(string Method, string Path)>> RoutesAsync()
