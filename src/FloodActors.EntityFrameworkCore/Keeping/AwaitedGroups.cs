@@ -108,7 +108,7 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
             .Select(topic => new GroupNameDto(JobTopics.NameIn(topic)!, topic)).Where(name => DeletedAt(name) is null)
             .Union(_remembered.Select(one => one.Name)).Except(present).ToList();
         foreach (var (group, topic) in absent)
-            await new GroupAdministration(flood, topic!, group).CreateAsync().ConfigureAwait(false);
+            await flood.Services.Administration(topic!, group).CreateAsync().ConfigureAwait(false);
         _byTopic = present.Concat(absent)
             .Select(name => new AwaitedGroup(
                 name.Topic!, name.Group, own.Contains(name), progress.GetValueOrDefault((name.Topic, name.Group))))

@@ -88,7 +88,7 @@ public static class FloodGroupAdministrationExtensions
         ArgumentNullException.ThrowIfNull(flood);
         ArgumentException.ThrowIfNullOrEmpty(topic);
         ArgumentException.ThrowIfNullOrEmpty(group);
-        var administration = new GroupAdministration(flood, topic, group);
+        var administration = flood.Services.Administration(topic, group);
         var members = await CancellableWait.Run(administration.FindMembersAsync, cancellation).ConfigureAwait(false);
         return members.Count == 0
             ? await CancellableWait.Run(administration.DeleteAsync, cancellation).ConfigureAwait(false)

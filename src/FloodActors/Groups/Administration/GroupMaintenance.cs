@@ -23,7 +23,7 @@ internal static class GroupMaintenance
             {
                 await retention.UpdateOffsetsAsync().ConfigureAwait(false);
                 foreach (var (topic, group) in await retention.FindUnsynchronizedAsync().ConfigureAwait(false))
-                    await new GroupAdministration(flood, topic, group).SynchronizeStoreAsync().ConfigureAwait(false);
+                    await flood.Services.Administration(topic, group).SynchronizeStoreAsync().ConfigureAwait(false);
             }
             catch (ObjectDisposedException)
             {

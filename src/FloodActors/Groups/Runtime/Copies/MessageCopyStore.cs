@@ -75,7 +75,7 @@ internal sealed partial class MessageCopyStore(
         try
         {
             // Replicate the discards first. Otherwise the member would restore those dead letters from other copies.
-            await new GroupAdministration(flood, definition.Topic!, definition.Name).ReplicateDiscardsAsync()
+            await flood.Services.Administration(definition.Topic!, definition.Name).ReplicateDiscardsAsync()
                 .ConfigureAwait(false);
         }
         catch (FloodRejectedException e)
