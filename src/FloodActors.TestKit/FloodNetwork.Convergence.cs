@@ -37,7 +37,7 @@ public sealed partial class FloodNetwork
 
     /// <summary>Checks that every running node has the same messages now, each exactly once.</summary>
     /// <inheritdoc cref="AwaitConvergenceAsync"/>
-    public void AssertConverged()
+    internal void AssertConverged()
     {
         // An append completes before the callback that records its message runs, so wait for the recording first.
         EventuallyAsync(

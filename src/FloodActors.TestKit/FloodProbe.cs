@@ -92,7 +92,7 @@ public sealed class FloodProbe
     /// <summary>
     /// Expects that the probe's next event is a new connection. Returns the name of the connected node.
     /// </summary>
-    public async Task<string> ExpectConnectAsync(TimeSpan? timeout = null) =>
+    internal async Task<string> ExpectConnectAsync(TimeSpan? timeout = null) =>
         (await _probe.ExpectMsgAsync<FakePeerConnected>(timeout).ConfigureAwait(false)).Peer;
 
     /// <summary>Expects that the probe's next event is a disconnection. Returns the reason.</summary>

@@ -30,7 +30,7 @@ public sealed class FloodTestNode
     public ActorSystem System { get; }
 
     /// <summary>True if the node has been stopped or killed.</summary>
-    public bool IsStopped { get; internal set; }
+    internal bool IsStopped { get; set; }
 
     /// <summary>All events since the node started, in order.</summary>
     public IReadOnlyList<FloodEvent> Events => [.. _events];

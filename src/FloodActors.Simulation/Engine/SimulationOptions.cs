@@ -30,7 +30,7 @@ public sealed record NetworkConditions
     public int LargestFrame { get; init; }
 
     /// <summary>The extra latency between regions. See <see cref="SimulationOptions.Regions"/>.</summary>
-    public TimeSpan BetweenRegions { get; init; }
+    internal TimeSpan BetweenRegions { get; init; }
 
     /// <summary>The bandwidth in each direction that all links between two regions share, or 0 for no limit.</summary>
     internal long SharedBytesPerSecond { get; init; }
@@ -80,7 +80,7 @@ public sealed record SimulatedAppend(TimeSpan At, int Node, int Size, int Conten
     /// The id of the external stream (a <c>StreamUse</c>) that sends the value to the node, or null for a local append.
     /// The append is skipped if that stream is not attached at the time.
     /// </summary>
-    public string? Stream { get; init; }
+    internal string? Stream { get; init; }
 }
 
 /// <summary>A write to the replicated key-value map: sets, removes or expires one key at a given time.</summary>
@@ -187,7 +187,7 @@ public sealed record SimulationOptions
     /// <summary>
     /// The number of regions, such as data centres. The nodes are split by index into regions of about equal size.
     /// </summary>
-    public int Regions { get; init; } = 1;
+    internal int Regions { get; init; } = 1;
 
     /// <summary>The settings of all nodes.</summary>
     public FloodSettings Settings { get; init; } = new();
@@ -195,12 +195,12 @@ public sealed record SimulationOptions
     /// <summary>
     /// Per-node overrides of <see cref="Settings"/>. The message id mode and hash must be the same on all nodes.
     /// </summary>
-    public IReadOnlyDictionary<int, FloodSettings> NodeSettings { get; init; } = new Dictionary<int, FloodSettings>();
+    internal IReadOnlyDictionary<int, FloodSettings> NodeSettings { get; init; } = new Dictionary<int, FloodSettings>();
 
     /// <summary>
     /// The maximum frame size in bytes of each node whose transport has a limit. The node knows its limit.
     /// </summary>
-    public IReadOnlyDictionary<int, int> TransportFrames { get; init; } = new Dictionary<int, int>();
+    internal IReadOnlyDictionary<int, int> TransportFrames { get; init; } = new Dictionary<int, int>();
 
     /// <summary>The seed of all random decisions in the simulation.</summary>
     public ulong Seed { get; init; } = 1;
@@ -232,7 +232,7 @@ public sealed record SimulationOptions
     public IReadOnlyList<SimulatedFault> Faults { get; init; } = [];
 
     /// <summary>Client operations other than appends.</summary>
-    public IReadOnlyList<SimulatedUse> Uses { get; init; } = [];
+    internal IReadOnlyList<SimulatedUse> Uses { get; init; } = [];
 
     /// <summary>The durable subscriptions, on nodes with stores.</summary>
     internal IReadOnlyList<DurableSubscriptionSpec> Subscribers { get; init; } = [];
@@ -252,27 +252,27 @@ public sealed record SimulationOptions
     internal long DiskMicros { get; init; } = 2000;
 
     /// <summary>Nodes that are down from the start to the end.</summary>
-    public IReadOnlyCollection<int> Absent { get; init; } = [];
+    internal IReadOnlyCollection<int> Absent { get; init; } = [];
 
     /// <summary>
     /// Whether link traffic is serialized to bytes and parsed again, as between real processes. Otherwise nodes pass
     /// message objects to each other by reference.
     /// </summary>
-    public bool EncodedFrames { get; init; } = true;
+    internal bool EncodedFrames { get; init; } = true;
 
     /// <summary>
     /// Whether both nodes of each link try to connect, instead of only the node with the lower number.
     /// </summary>
-    public bool BothEndsDial { get; init; }
+    internal bool BothEndsDial { get; init; }
 
     /// <summary>How long each node's subscriber takes for a batch of events.</summary>
-    public TimeSpan SubscriberDelay { get; init; }
+    internal TimeSpan SubscriberDelay { get; init; }
 
     /// <summary>
     /// How often a node's timer fires. With a long interval, months of light traffic take little time to simulate. The
     /// nodes' timeouts must then be longer, too.
     /// </summary>
-    public TimeSpan TickInterval { get; init; } = TimeSpan.FromMilliseconds(250);
+    internal TimeSpan TickInterval { get; init; } = TimeSpan.FromMilliseconds(250);
 
     /// <summary>
     /// Overrides the size of the deduplication window, so that tests can go below the minimum of

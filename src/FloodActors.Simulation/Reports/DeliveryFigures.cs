@@ -1,7 +1,7 @@
 namespace FloodActors.Simulation;
 
 /// <summary>Statistics on the cost and latency of deliveries.</summary>
-public sealed record DeliveryFigures
+internal sealed record DeliveryFigures
 {
     /// <summary>How many times a node got a new message from a peer.</summary>
     public long Deliveries { get; init; }

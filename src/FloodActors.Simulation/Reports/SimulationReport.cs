@@ -57,7 +57,7 @@ public sealed record SimulationReport
     public required ulong Seed { get; init; }
 
     /// <summary>A hash of all events. Identical runs have equal hashes.</summary>
-    public ulong TraceHash { get; init; }
+    internal ulong TraceHash { get; init; }
 
     /// <summary>The first guarantee that did not hold; null when all did.</summary>
     public Violation? Broken { get; init; }
@@ -81,27 +81,27 @@ public sealed record SimulationReport
     public int Hops { get; init; }
 
     /// <summary>The longest time from an append to its last delivery.</summary>
-    public TimeSpan TimeToLast { get; init; }
+    internal TimeSpan TimeToLast { get; init; }
 
     /// <summary>Delivery statistics for the whole run, or null for a run without the link protocol.</summary>
-    public DeliveryFigures? Whole { get; init; }
+    internal DeliveryFigures? Whole { get; init; }
 
     /// <summary>
     /// Delivery statistics for the second half of the messages, by which time most broadcast trees have formed.
     /// </summary>
-    public DeliveryFigures? SecondHalf { get; init; }
+    internal DeliveryFigures? SecondHalf { get; init; }
 
     /// <summary>
     /// The time to repair routes: the maximum extra latency of a delivery, compared with sending every message over
     /// every link (plain flooding) under the same faults. Excludes messages from and to faulty nodes. Null if the run
     /// was not compared with plain flooding.
     /// </summary>
-    public TimeSpan? RepairTime { get; init; }
+    internal TimeSpan? RepairTime { get; init; }
 
     /// <summary>
     /// The maximum extra latency that route repair caused for messages from and to the nodes that had a fault.
     /// </summary>
-    public TimeSpan? RepairTimeAtFault { get; init; }
+    internal TimeSpan? RepairTimeAtFault { get; init; }
 
     /// <summary>
     /// The number of key updates sent between regions. The first half of the key writes is a warm-up and is not
@@ -119,48 +119,48 @@ public sealed record SimulationReport
     internal MessageArrivalTimes? Times { get; init; }
 
     /// <summary>The peak size of any node's log, in messages.</summary>
-    public long PeakLogMessages { get; init; }
+    internal long PeakLogMessages { get; init; }
 
     /// <summary>The peak size of any node's log, in bytes.</summary>
-    public long PeakLogBytes { get; init; }
+    internal long PeakLogBytes { get; init; }
 
     /// <summary>Nodes alive at the end that had every message.</summary>
-    public int NodesWithAll { get; init; }
+    internal int NodesWithAll { get; init; }
 
     /// <summary>
     /// The number of frames, acknowledgements, pings and handshake messages sent. Each needs an Akka.Remote envelope.
     /// </summary>
-    public long LinkMessages { get; init; }
+    internal long LinkMessages { get; init; }
 
     /// <summary>The number of link messages lost through packet loss, partitions, crashes and full mailboxes.</summary>
-    public long FramesLost { get; init; }
+    internal long FramesLost { get; init; }
 
     /// <summary>Retransmitted frames.</summary>
-    public long FramesResent { get; init; }
+    internal long FramesResent { get; init; }
 
     /// <summary>The number of closed links by cause, counted at each end.</summary>
-    public IReadOnlyDictionary<LinkEnd, long> LinkEnds { get; init; } = new Dictionary<LinkEnd, long>();
+    internal IReadOnlyDictionary<LinkEnd, long> LinkEnds { get; init; } = new Dictionary<LinkEnd, long>();
 
     /// <summary>Events simulated.</summary>
-    public long Events { get; init; }
+    internal long Events { get; init; }
 
     /// <summary>Virtual time from the start to the end.</summary>
     public TimeSpan VirtualTime { get; init; }
 
     /// <summary>The real time spent creating the nodes, if measured separately.</summary>
-    public TimeSpan SetUpTime { get; init; }
+    internal TimeSpan SetUpTime { get; init; }
 
     /// <summary>The real time of the run. Only real and CPU times differ between runs with the same options.</summary>
-    public TimeSpan RealTime { get; init; }
+    internal TimeSpan RealTime { get; init; }
 
     /// <summary>The processor time of the run.</summary>
-    public TimeSpan CpuTime { get; init; }
+    internal TimeSpan CpuTime { get; init; }
 
     /// <summary>The average number of redundant copies that a node received for each new message.</summary>
-    public double DuplicatesPerDelivery => Deliveries == 0 ? 0 : (double)Duplicates / Deliveries;
+    internal double DuplicatesPerDelivery => Deliveries == 0 ? 0 : (double)Duplicates / Deliveries;
 
     /// <summary>Events simulated in a second of processor time.</summary>
-    public double EventsPerSecond => Events / Math.Max(CpuTime.TotalSeconds, 1e-9);
+    internal double EventsPerSecond => Events / Math.Max(CpuTime.TotalSeconds, 1e-9);
 
     /// <summary>Throws if a guarantee was broken.</summary>
     /// <exception cref="GuaranteeBrokenException">A guarantee was broken.</exception>

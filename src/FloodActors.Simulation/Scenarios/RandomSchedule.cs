@@ -61,7 +61,7 @@ public static partial class RandomSchedule
     };
 
     /// <summary>A one-line description of a simulation's topology, settings, workload and faults.</summary>
-    public static string Describe(SimulationOptions options)
+    internal static string Describe(SimulationOptions options)
     {
         var parts = new List<string>
         {
@@ -76,7 +76,7 @@ public static partial class RandomSchedule
         parts.AddRange(options.TransportFrames.Select(node => $"n{node.Key}: transport frame {node.Value}"));
         if (options.Disks.Count > 0) parts.Add(DescribeDisks(options));
         parts.AddRange(options.Subscribers.Select(subscriber => subscriber.ToString()));
-        if (options.Regions > 1) parts.Add($"{options.Regions} regions");
+        if (options.Regions > 1) parts.Add($"{options.Regions} regions, {options.Network.BetweenRegions} apart");
         if (options.MostInASecond > 0) parts.Add($"at most {options.MostInASecond} messages per origin per second");
         if (options.GoodFrom is { } good) parts.Add($"fault-free from {good.TotalSeconds} s");
         if (options.Keys.Count > 0) parts.Add($"{options.Keys.Count} keyed values: {DescribeKeys(options.Keys)}");

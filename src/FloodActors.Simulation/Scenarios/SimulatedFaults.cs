@@ -12,13 +12,13 @@ public sealed record PartitionFault(TimeSpan At, TimeSpan For, params IReadOnlyL
 /// <summary>
 /// Drops all traffic from a node to its neighbour, and with <paramref name="BothWays"/> also in reverse.
 /// </summary>
-public sealed record CutFault(TimeSpan At, TimeSpan For, int From, int To, bool BothWays) : SimulatedFault(At, For);
+internal sealed record CutFault(TimeSpan At, TimeSpan For, int From, int To, bool BothWays) : SimulatedFault(At, For);
 
 /// <summary>Drops all traffic to and from a node, as if its cable were unplugged.</summary>
-public sealed record BlackholeFault(TimeSpan At, TimeSpan For, int Node) : SimulatedFault(At, For);
+internal sealed record BlackholeFault(TimeSpan At, TimeSpan For, int Node) : SimulatedFault(At, For);
 
 /// <summary>Adds latency between two neighbours, in both directions.</summary>
-public sealed record SlowLinkFault(TimeSpan At, TimeSpan For, int Node, int Neighbour, TimeSpan Longer)
+internal sealed record SlowLinkFault(TimeSpan At, TimeSpan For, int Node, int Neighbour, TimeSpan Longer)
     : SimulatedFault(At, For);
 
 /// <summary>
@@ -35,10 +35,10 @@ public sealed record CrashFault(TimeSpan At, TimeSpan For, int Node, bool Restar
     : StopFault(At, For, Node, Restarts);
 
 /// <summary>The node's main actor fails, but its process continues. All pending calls to the node complete.</summary>
-public sealed record FailFault(TimeSpan At, TimeSpan For, int Node, bool Restarts) : StopFault(At, For, Node, Restarts);
+internal sealed record FailFault(TimeSpan At, TimeSpan For, int Node, bool Restarts) : StopFault(At, For, Node, Restarts);
 
 /// <summary>The node shuts down gracefully: it sends its remaining messages and then closes its links.</summary>
-public sealed record LeaveFault(TimeSpan At, TimeSpan For, int Node, bool Restarts)
+internal sealed record LeaveFault(TimeSpan At, TimeSpan For, int Node, bool Restarts)
     : StopFault(At, For, Node, Restarts);
 
 /// <summary>
@@ -47,13 +47,13 @@ public sealed record LeaveFault(TimeSpan At, TimeSpan For, int Node, bool Restar
 public sealed record FreezeFault(TimeSpan At, TimeSpan For, int Node) : SimulatedFault(At, For);
 
 /// <summary>A node becomes slow: it takes <c>EachMessage</c> to handle each mailbox message.</summary>
-public sealed record SlowFault(TimeSpan At, TimeSpan For, int Node, TimeSpan EachMessage) : SimulatedFault(At, For);
+internal sealed record SlowFault(TimeSpan At, TimeSpan For, int Node, TimeSpan EachMessage) : SimulatedFault(At, For);
 
 /// <summary>A node's wall clock is set forwards or back.</summary>
-public sealed record ClockFault(TimeSpan At, int Node, TimeSpan By) : SimulatedFault(At, TimeSpan.Zero);
+internal sealed record ClockFault(TimeSpan At, int Node, TimeSpan By) : SimulatedFault(At, TimeSpan.Zero);
 
 /// <summary>The actor at one end of a link fails without notifying the other end.</summary>
-public sealed record LinkFailureFault(TimeSpan At, int Node, int Neighbour) : SimulatedFault(At, TimeSpan.Zero);
+internal sealed record LinkFailureFault(TimeSpan At, int Node, int Neighbour) : SimulatedFault(At, TimeSpan.Zero);
 
 /// <summary>A user explicitly disconnects a peer, and reconnects it later.</summary>
 /// <param name="At">The time since the start of the simulation.</param>
@@ -61,7 +61,7 @@ public sealed record LinkFailureFault(TimeSpan At, int Node, int Neighbour) : Si
 /// <param name="Node">The node that disconnects.</param>
 /// <param name="Neighbour">The peer.</param>
 /// <param name="ByAddress">Whether the peer is identified by its address instead of its id.</param>
-public sealed record UnlinkFault(TimeSpan At, TimeSpan For, int Node, int Neighbour, bool ByAddress = false)
+internal sealed record UnlinkFault(TimeSpan At, TimeSpan For, int Node, int Neighbour, bool ByAddress = false)
     : SimulatedFault(At, For);
 
 /// <summary>
@@ -71,5 +71,5 @@ public sealed record UnlinkFault(TimeSpan At, TimeSpan For, int Node, int Neighb
 /// many bytes and never finishes it.
 /// </para>
 /// </summary>
-public sealed record ImpostorFault(TimeSpan At, TimeSpan For, int Node, int Victim, int Pretends, int Begins = 0)
+internal sealed record ImpostorFault(TimeSpan At, TimeSpan For, int Node, int Victim, int Pretends, int Begins = 0)
     : SimulatedFault(At, For);

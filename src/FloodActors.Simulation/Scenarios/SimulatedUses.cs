@@ -4,21 +4,21 @@ namespace FloodActors.Simulation;
 /// <param name="At">The time since the start of the simulation.</param>
 /// <param name="For">The duration, after which a pending call is cancelled.</param>
 /// <param name="Node">The node on which the operation runs.</param>
-public abstract record SimulatedUse(TimeSpan At, TimeSpan For, int Node);
+internal abstract record SimulatedUse(TimeSpan At, TimeSpan For, int Node);
 
 /// <summary>
 /// A client operation that flushes the node: it waits until the connected peers have acknowledged the node's messages.
 /// </summary>
-public sealed record FlushUse(TimeSpan At, TimeSpan For, int Node) : SimulatedUse(At, For, Node);
+internal sealed record FlushUse(TimeSpan At, TimeSpan For, int Node) : SimulatedUse(At, For, Node);
 
 /// <summary>A client operation that waits until the node is connected to <c>Count</c> peers.</summary>
-public sealed record AwaitPeersUse(TimeSpan At, TimeSpan For, int Node, int Count) : SimulatedUse(At, For, Node);
+internal sealed record AwaitPeersUse(TimeSpan At, TimeSpan For, int Node, int Count) : SimulatedUse(At, For, Node);
 
 /// <summary>A client operation that connects the node to all its neighbours at once, and awaits each result.</summary>
-public sealed record ConnectUse(TimeSpan At, TimeSpan For, int Node) : SimulatedUse(At, For, Node);
+internal sealed record ConnectUse(TimeSpan At, TimeSpan For, int Node) : SimulatedUse(At, For, Node);
 
 /// <summary>A client operation that subscribes to the node's messages, and unsubscribes after <c>For</c>.</summary>
-public sealed record SubscribeUse(TimeSpan At, TimeSpan For, int Node, bool Drops, bool Replay, TimeSpan Delay)
+internal sealed record SubscribeUse(TimeSpan At, TimeSpan For, int Node, bool Drops, bool Replay, TimeSpan Delay)
     : SimulatedUse(At, For, Node)
 {
     /// <summary>The topic to subscribe to; null for everything.</summary>
@@ -29,7 +29,7 @@ public sealed record SubscribeUse(TimeSpan At, TimeSpan For, int Node, bool Drop
 /// A client operation that attaches an external stream to the node for a while. The stream sends and receives values as
 /// if it were a peer.
 /// </summary>
-public sealed record StreamUse(TimeSpan At, TimeSpan For, int Node, string Id) : SimulatedUse(At, For, Node)
+internal sealed record StreamUse(TimeSpan At, TimeSpan For, int Node, string Id) : SimulatedUse(At, For, Node)
 {
     /// <inheritdoc cref="StreamPeer.Kinds"/>
     public PayloadKinds Kinds { get; init; } = PayloadKinds.All;

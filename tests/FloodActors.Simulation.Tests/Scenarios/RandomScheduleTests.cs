@@ -14,12 +14,12 @@ public sealed class RandomScheduleTests(ITestOutputHelper output)
 {
     [Theory]
     [InlineData(Weather.Rough), InlineData(Weather.Passing), InlineData(Weather.Good)]
-    internal void No_schedule_of_a_small_sample_breaks_a_guarantee(Weather weather) => RunSchedules(weather, 200);
+    public void No_schedule_of_a_small_sample_breaks_a_guarantee(Weather weather) => RunSchedules(weather, 200);
 
     [Theory]
     [Trait("Tier", "Integration")]
     [InlineData(Weather.Rough), InlineData(Weather.Passing), InlineData(Weather.Good)]
-    internal void No_random_schedule_breaks_a_guarantee(Weather weather) => RunSchedules(weather, 10_000);
+    public void No_random_schedule_breaks_a_guarantee(Weather weather) => RunSchedules(weather, 10_000);
 
     [Theory]
     [InlineData(91012091)] // an append equals a message that the node has dropped as surplus history
@@ -41,7 +41,7 @@ public sealed class RandomScheduleTests(ITestOutputHelper output)
     [Theory]
     [Trait("Tier", "Integration")]
     [InlineData(Weather.Rough), InlineData(Weather.Passing), InlineData(Weather.Good)]
-    internal void Fast_path_for_idle_timer_ticks_does_not_change_the_sequence_of_simulated_events(Weather weather)
+    public void Fast_path_for_idle_timer_ticks_does_not_change_the_sequence_of_simulated_events(Weather weather)
     {
         for (var seed = 1UL; seed <= 400; seed++)
         {

@@ -8,7 +8,7 @@ public sealed class AddressedMessageTests
 {
     [Theory]
     [InlineData(Weather.Rough), InlineData(Weather.Passing), InlineData(Weather.Good)]
-    internal void Addressed_messages_break_no_guarantee_in_random_schedules(Weather weather)
+    public void Addressed_messages_break_no_guarantee_in_random_schedules(Weather weather)
     {
         var first = ulong.Parse(Environment.GetEnvironmentVariable("FLOOD_FIRST_SEED") ?? "1");
         var count = ulong.Parse(Environment.GetEnvironmentVariable("FLOOD_SCHEDULES") ?? "25");
