@@ -20,11 +20,8 @@ public sealed partial record ThirdPartySoftware(string Name, string? Version, st
     public static ThirdPartySoftware Of(string name, string? path, string versionArgument)
     {
         if (path is null) return new ThirdPartySoftware(name, null);
-        using var process = Process.Start(
-            new ProcessStartInfo(path, [versionArgument]) { RedirectStandardOutput = true })!;
-        var output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        return new ThirdPartySoftware(name, VersionIn(output));
+        var run = Process.RunAndCaptureText(path, [versionArgument]);
+        return new ThirdPartySoftware(name, VersionIn(run.StandardOutput));
     }
 
     public static string VersionIn(string text) =>

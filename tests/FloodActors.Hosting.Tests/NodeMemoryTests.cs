@@ -16,6 +16,7 @@ public sealed class NodeMemoryTests
         var start = new ProcessStartInfo("dotnet", [GetType().Assembly.Location, FullHeapProgram.Name, $"{percent}"])
         {
             RedirectStandardOutput = true,
+            RedirectStandardError = true,
             Environment =
             {
                 ["DOTNET_GCHeapHardLimit"] = $"{192 << 20:X}", // as in a container with 256 MiB
@@ -24,18 +25,10 @@ public sealed class NodeMemoryTests
                 ["DOTNET_PROCESSOR_COUNT"] = "2", // With one processor, the runtime ignores gcServer.
             },
         };
-        using var process = Process.Start(start)!;
-        try
-        {
-            var output = await process.StandardOutput.ReadToEndAsync().WaitAsync(TimeSpan.FromMinutes(3));
-            await process.WaitForExitAsync();
-            Assert.True(process.ExitCode == 0, $"Exit code {process.ExitCode}: {output}");
-            Assert.Contains("close to its memory limit", output, StringComparison.Ordinal);
-        }
-        finally
-        {
-            process.Kill();
-        }
+        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        var run = await Process.RunAndCaptureTextAsync(start, limit.Token);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardOutput + run.StandardError);
+        Assert.Contains("close to its memory limit", run.StandardOutput, StringComparison.Ordinal);
     }
 
     [Fact]

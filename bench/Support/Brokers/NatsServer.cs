@@ -34,12 +34,9 @@ public sealed class NatsServer : IBroker
         if (Program() is not { } program) return false;
         var settings = Path.GetTempFileName();
         await File.WriteAllTextAsync(settings, Synced);
-        using var test = Process.Start(
-            new ProcessStartInfo(program, ["-t", "-c", settings]) { RedirectStandardError = true })!;
-        await test.StandardError.ReadToEndAsync();
-        await test.WaitForExitAsync();
+        var test = await Process.RunAndCaptureTextAsync(program, ["-t", "-c", settings]);
         File.Delete(settings);
-        return test.ExitCode == 0;
+        return test.ExitStatus.ExitCode == 0;
     }
 
     /// <param name="store">The JetStream storage folder, or null to disable JetStream.</param>

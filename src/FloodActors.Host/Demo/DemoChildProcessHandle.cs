@@ -66,10 +66,15 @@ internal sealed class DemoChildProcessHandle : IDisposable
 
     private async Task ReadAll()
     {
-        while (await _process.StandardOutput.ReadLineAsync() is { } line)
+        await foreach (var output in _process.ReadAllLinesAsync())
         {
+            var line = output.Content;
+            if (output.StandardError)
+            {
+                await Console.Error.WriteLineAsync(line);
+            }
             // A child that is killed may leave a partial last line.
-            if (line.StartsWith("held ", StringComparison.Ordinal)
+            else if (line.StartsWith("held ", StringComparison.Ordinal)
                 && int.TryParse(line.AsSpan(5), CultureInfo.InvariantCulture, out var count))
             {
                 Volatile.Write(ref _messageCount, count);
@@ -91,7 +96,10 @@ internal sealed class DemoChildProcessHandle : IDisposable
     {
         var program = Environment.ProcessPath
             ?? throw HostException.Failed("the path of this program is not known, so it cannot be started again.");
-        var start = new ProcessStartInfo(program) { RedirectStandardInput = true, RedirectStandardOutput = true };
+        var start = new ProcessStartInfo(program)
+        {
+            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
+        };
         if (Path.GetFileNameWithoutExtension(program).Equals("dotnet", StringComparison.OrdinalIgnoreCase))
             start.ArgumentList.Add(Path.Combine(AppContext.BaseDirectory, "FloodActors.Host.dll"));
         foreach (var argument in new[] { DemoNode.Verb, "--index", $"{index}", "--nodes", $"{options.Nodes}",

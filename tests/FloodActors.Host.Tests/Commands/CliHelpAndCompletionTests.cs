@@ -157,13 +157,8 @@ public sealed class CliHelpAndCompletionTests
             _flood
             echo "${COMPREPLY[*]}"
             """;
-        var start = new System.Diagnostics.ProcessStartInfo("bash", ["-c", Ask, "bash", flood])
-        {
-            RedirectStandardOutput = true,
-        };
-        using var process = System.Diagnostics.Process.Start(start)!;
-        Assert.Equal("star\n", await process.StandardOutput.ReadToEndAsync());
-        await process.WaitForExitAsync();
+        var run = await System.Diagnostics.Process.RunAndCaptureTextAsync("bash", ["-c", Ask, "bash", flood]);
+        Assert.Equal("star\n", run.StandardOutput);
     }
 
     [Theory]

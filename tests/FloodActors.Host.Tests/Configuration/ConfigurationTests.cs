@@ -183,12 +183,9 @@ public sealed class ConfigurationTests : InFolder
 
     private async Task MakeCertificates(string directory)
     {
-        var start = new ProcessStartInfo("bash", [Path.GetFullPath("hocon/make-certs.sh"), directory,
-            "node"]) { WorkingDirectory = Folder, RedirectStandardError = true };
-        using var process = Process.Start(start)!;
-        var error = await process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, error);
+        var run = await Process.RunAndCaptureTextAsync(
+            "bash", [Path.GetFullPath("hocon/make-certs.sh"), Path.Combine(Folder, directory), "node"]);
+        Assert.True(run.ExitStatus.ExitCode == 0, run.StandardError);
     }
 
     /// <summary>

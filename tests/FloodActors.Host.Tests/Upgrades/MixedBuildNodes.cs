@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Security.Cryptography.X509Certificates;
 using Xunit.Abstractions;
 
@@ -58,15 +57,7 @@ internal sealed class MixedBuildNodes : IAsyncDisposable
     {
         var nodes = new MixedBuildNodes(
             count, isCluster: false, await File.ReadAllTextAsync("hocon/tls.conf"), output);
-        var start = new ProcessStartInfo("bash", [Path.GetFullPath("hocon/make-certs.sh"), "certs", "node"])
-        {
-            WorkingDirectory = nodes._directory.Path,
-            RedirectStandardError = true,
-        };
-        using var process = Process.Start(start)!;
-        var error = await process.StandardError.ReadToEndAsync();
-        await process.WaitForExitAsync();
-        Assert.True(process.ExitCode == 0, error);
+        await TestCertificateAuthority.Make(nodes._directory.Path);
         var authority = Path.Combine(nodes._directory.Path, "certs", "ca");
         nodes._environment["SSL_CERT_FILE"] = Path.Combine(authority, "ca.pem");
         nodes._environment["SSL_CERT_DIR"] = authority;

@@ -98,14 +98,8 @@ public sealed class BackupAndFileRecoveryTests : StoreTestBase
     [InlineData("large-wal", "full, made room, takes messages\n")]
     public async Task Restart_with_lower_retention_frees_space_on_a_full_disk(string scenario, string expected)
     {
-        var start = new ProcessStartInfo(
-            "unshare", ["-m", "dotnet", typeof(WriterProgram).Assembly.Location, scenario, Folder])
-        {
-            RedirectStandardOutput = true, RedirectStandardError = true,
-        };
-        using var program = Process.Start(start)!;
-        var said = await program.StandardOutput.ReadToEndAsync();
-        var error = await program.StandardError.ReadToEndAsync();
-        Assert.Equal(("", expected), (error, said));
+        var run = await Process.RunAndCaptureTextAsync(
+            "unshare", ["-m", "dotnet", typeof(WriterProgram).Assembly.Location, scenario, Folder]);
+        Assert.Equal(("", expected), (run.StandardError, run.StandardOutput));
     }
 }

@@ -51,10 +51,11 @@ internal static class NodeJsTestSetup
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        Process process;
+        using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        ProcessTextOutput run;
         try
         {
-            process = Process.Start(start)!;
+            run = await Process.RunAndCaptureTextAsync(start, limit.Token);
         }
         catch (System.ComponentModel.Win32Exception e)
         {
@@ -63,16 +64,9 @@ internal static class NodeJsTestSetup
                 + "which the JavaScript peers of these tests run on.",
                 e);
         }
-        using (process)
-        {
-            var output = process.StandardOutput.ReadToEndAsync();
-            var errors = process.StandardError.ReadToEndAsync();
-            using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-            await process.WaitForExitAsync(limit.Token);
-            if (process.ExitCode == 0) return await output;
-            throw new InvalidOperationException(
-                $"'{program} {string.Join(' ', arguments)}' in {folder} failed with "
-                + $"{process.ExitCode}:\n{await output}\n{await errors}");
-        }
+        if (run.ExitStatus.ExitCode == 0) return run.StandardOutput;
+        throw new InvalidOperationException(
+            $"'{program} {string.Join(' ', arguments)}' in {folder} failed with "
+            + $"{run.ExitStatus.ExitCode}:\n{run.StandardOutput}\n{run.StandardError}");
     }
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Globalization;
 
 namespace FloodActors.Wan;
 
@@ -80,11 +79,8 @@ public sealed class EmulatedWan : IAsyncDisposable
 
     private static async Task Ip(params string[] arguments)
     {
-        using var ip = Process.Start(new ProcessStartInfo("ip", arguments) { RedirectStandardError = true })!;
-        var error = await ip.StandardError.ReadToEndAsync();
-        await ip.WaitForExitAsync();
-        if (ip.ExitCode == 0) return;
-        throw new IOException(string.Create(
-            CultureInfo.InvariantCulture, $"ip {string.Join(' ', arguments)} ends with {ip.ExitCode}: {error}"));
+        var run = await Process.RunAndCaptureTextAsync("ip", arguments);
+        if (run.ExitStatus.ExitCode != 0)
+            throw new IOException($"ip {string.Join(' ', arguments)} has failed: {run.StandardError}");
     }
 }
