@@ -43,6 +43,11 @@ internal static class PostedMessageParser
         // Utf8JsonReader rejects the byte-order mark that a posted file may have.
         if (new SequenceReader<byte>(body).IsNext("\uFEFF"u8)) body = body.Slice("\uFEFF"u8.Length);
         if (body.IsEmpty) throw new ArgumentException($"The body is empty. {Usage}");
+        // Utf8JsonReader does not validate the strings that it skips, such as those inside "json".
+        var bytes = body.ToArray();
+        if (!Utf8.IsValid(bytes) || bytes.Contains((byte)0))
+            throw new ArgumentException(
+                "The body is not UTF-8. If it is UTF-16 or in a legacy code page, convert it to UTF-8.");
         try
         {
             var message = ReadFields(body, maxDepth);
@@ -52,11 +57,8 @@ internal static class PostedMessageParser
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
-            var bytes = body.ToArray();
             throw new ArgumentException(
-                !Utf8.IsValid(bytes) || bytes.Contains((byte)0)
-                    ? "The body is not UTF-8. If it is UTF-16 or in a legacy code page, convert it to UTF-8."
-                : e is JsonException syntax
+                e is JsonException syntax
                     ? $"The body is not valid JSON at {JsonSyntaxErrorFormatter.Describe(syntax, bytes, maxDepth)}"
                     : "The body has a string with an unpaired surrogate escape, such as \\ud800.",
                 e);

@@ -13,6 +13,7 @@ public sealed class PostedBodyEncodingTests
 
     [Theory]
     [InlineData("latin1", Body), InlineData("utf-16", $"\uFEFF{Body}"), InlineData("utf-16", """{"text": "a"}""")]
+    [InlineData("latin1", """{"topic": "names", "json": {"name": "Zoë"}}""")]
     public void Body_in_another_encoding_is_rejected_with_the_cause(string encoding, string body) => Assert.StartsWith(
         "The body is not UTF-8",
         Assert.Throws<ArgumentException>(
