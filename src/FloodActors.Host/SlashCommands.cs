@@ -1,5 +1,4 @@
 using System.Text;
-using System.Text.Json;
 using FloodActors.AspNetCore.Input;
 using FloodActors.Host.Input;
 using FloodActors.Host.Output;
@@ -105,17 +104,8 @@ internal sealed class SlashCommands(
 
     private void SendJson(string json)
     {
-        try
-        {
-            using var value = JsonDocument.Parse(
-                json, new JsonDocumentOptions { MaxDepth = flood.Settings.JsonMaxDepth });
-            appender.Append(new OutgoingMessage { Json = Encoding.UTF8.GetBytes(json), Topic = appender.Topic });
-        }
-        catch (JsonException)
-        {
-            output.Error(
-                $"/json: '{HumanFormat.Truncate(json, 60)}' is not JSON; a string needs quotes, as in /json \"text\".");
-        }
+        if (JsonInput.ProblemWith(json, flood.Settings.JsonMaxDepth) is { } problem) output.Error($"/json: {problem}");
+        else appender.Append(new OutgoingMessage { Json = Encoding.UTF8.GetBytes(json), Topic = appender.Topic });
     }
 
     private void Connect(string address)

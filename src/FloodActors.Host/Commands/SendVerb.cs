@@ -1,7 +1,7 @@
 using System.CommandLine;
 using System.Text;
-using System.Text.Json;
 using FloodActors.AspNetCore.Input;
+using FloodActors.Host.Input;
 using FloodActors.Host.Output;
 
 namespace FloodActors.Host.Commands;
@@ -120,22 +120,8 @@ internal static class SendVerb
         return isCurlForm ? argument.Split(':', 2, StringSplitOptions.TrimEntries) : parts;
     }
 
-    private static byte[] JsonOf(string value)
-    {
-        try
-        {
-            using var parsed = JsonDocument.Parse(value, new JsonDocumentOptions { MaxDepth = MaxJsonDepth });
-            return Encoding.UTF8.GetBytes(value);
-        }
-        catch (JsonException e)
-        {
-            throw HostException.Usage(
-                $"'{HumanFormat.Truncate(value, 60)}' is not JSON: "
-                + (value.TrimStart() is ['{' or '[', ..]
-                    ? "property names need double quotes, and the value must be complete on one line."
-                    : "a string needs its own double quotes, as in '\"text\"'."), e);
-        }
-    }
+    private static byte[] JsonOf(string value) => JsonInput.ProblemWith(value, MaxJsonDepth) is { } problem
+        ? throw HostException.Usage(problem) : Encoding.UTF8.GetBytes(value);
 
     private static OutgoingMessage Checked(OutgoingMessage message) =>
         message.ValidationError is not { } defect

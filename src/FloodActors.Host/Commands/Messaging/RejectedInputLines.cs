@@ -18,6 +18,8 @@ internal sealed class RejectedInputLines(string path)
     private int _count;
     private int _exitCode;
 
+    public long LinesRead { get; set; }
+
     /// <summary>Records a rejected line.</summary>
     /// <param name="line">The line number.</param>
     /// <param name="why">The reason, as a sentence fragment.</param>
@@ -41,6 +43,6 @@ internal sealed class RejectedInputLines(string path)
                 throw new HostException(
                     _exitCode,
                     $"--file {path}: {Plural.Count(_count, "line")} {Plural.Form(_count, "was", "were")} skipped, and "
-                        + "all others were sent.");
+                        + (_count == LinesRead ? "nothing was sent." : "all others were sent."));
     }
 }

@@ -82,8 +82,11 @@ internal static class SendCommandInputReader
         try
         {
             foreach (var line in LineReader.Read(stream, MaxBytes))
+            {
+                rejectedLines.LinesRead = line.Number;
                 if (Read(line, toMessage, rejectedLines) is { } message)
                     messages.Add(message with { Line = line.Number });
+            }
             messages.Complete();
         }
         catch (IOException e)

@@ -114,6 +114,15 @@ public sealed class SendTests
     }
 
     [Fact]
+    public async Task Summary_says_that_nothing_was_sent_if_every_line_is_skipped()
+    {
+        await using var node = await NodeProcess.Start("a");
+        var (exitCode, _, error) = await Run(node, "a\rb\rc\r", "--file", "-");
+        Assert.Equal(2, exitCode);
+        Assert.Contains("1 line was skipped, and nothing was sent.", error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Multi_line_JSON_document_is_rejected_without_sending_anything()
     {
         await using var node = await NodeProcess.Start("a");
