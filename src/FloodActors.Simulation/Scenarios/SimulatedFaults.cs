@@ -35,7 +35,8 @@ public sealed record CrashFault(TimeSpan At, TimeSpan For, int Node, bool Restar
     : StopFault(At, For, Node, Restarts);
 
 /// <summary>The node's main actor fails, but its process continues. All pending calls to the node complete.</summary>
-internal sealed record FailFault(TimeSpan At, TimeSpan For, int Node, bool Restarts) : StopFault(At, For, Node, Restarts);
+internal sealed record FailFault(TimeSpan At, TimeSpan For, int Node, bool Restarts)
+    : StopFault(At, For, Node, Restarts);
 
 /// <summary>The node shuts down gracefully: it sends its remaining messages and then closes its links.</summary>
 internal sealed record LeaveFault(TimeSpan At, TimeSpan For, int Node, bool Restarts)
