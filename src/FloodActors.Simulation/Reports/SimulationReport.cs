@@ -125,7 +125,7 @@ public sealed record SimulationReport
     internal long PeakLogBytes { get; init; }
 
     /// <summary>Nodes alive at the end that had every message.</summary>
-    internal int NodesWithAll { get; init; }
+    public int NodesWithAll { get; init; }
 
     /// <summary>
     /// The number of frames, acknowledgements, pings and handshake messages sent. Each needs an Akka.Remote envelope.

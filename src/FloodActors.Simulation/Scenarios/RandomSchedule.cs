@@ -61,7 +61,7 @@ public static partial class RandomSchedule
     };
 
     /// <summary>A one-line description of a simulation's topology, settings, workload and faults.</summary>
-    internal static string Describe(SimulationOptions options)
+    public static string Describe(SimulationOptions options)
     {
         var parts = new List<string>
         {
