@@ -42,6 +42,7 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
 
     private async Task RunEventAsync(DeploymentEvent one)
     {
+        await AwaitMeshAsync();
         var period = new Period(SettledAt);
         if (one.BurstMegabytes > DeploymentEvent.BurstWithinWindow) Ledger.Overloads.Add(period);
         if (one.Kind is EventKind.Kill or EventKind.Freeze or EventKind.CutOff || !_deployment.HasRedundantLinks())
@@ -52,6 +53,26 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
         await ApplyAsync(one);
         await SettleAsync();
         period.To = SettledAt;
+    }
+
+    /// <summary>
+    /// Waits for the redundant links on which an event's rules rely. The ledger can settle without one of them, because
+    /// the third node relays. On Akka's own transport, two dials that cross can leave a link down.
+    /// </summary>
+    private async Task AwaitMeshAsync()
+    {
+        if (!scenario.Workload.PlainSystem) return;
+        if (_deployment is not { Topology: Topology.Mesh, Host: not HostKind.Cluster }) return;
+        for (var node = 0; node < Deployment.InitialNodes; node++)
+            await AwaitLinkAsync(node, peer: (node + 1) % Deployment.InitialNodes);
+    }
+
+    private Task AwaitLinkAsync(int node, int peer)
+    {
+        var run = Current(node).Run;
+        var earlierReports = run.LinkedPeers.Count;
+        Current(node).RequestLinkReport($"node{peer}");
+        return WaitAsync(() => run.LinkedPeers.Count > earlierReports, $"node{peer} is linked with {run.Name}");
     }
 
     private async Task ApplyAsync(DeploymentEvent one)
@@ -138,11 +159,7 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
         // Nobody dials that node, so it would be partitioned if its last peer stopped first.
         if (node == 0 && scenario.Workload.PlainSystem && _deployment.Topology == Topology.Mesh
             && Ledger.Runs.Exists(one => one is { Node: Deployment.AddedNode, ExitedAt: null }))
-        {
-            var added = $"node{Deployment.AddedNode}";
-            Current(node).RequestLinkReport(added);
-            await WaitAsync(() => run.LinkedPeers.Contains(added), $"{added} is linked with {run.Name}");
-        }
+            await AwaitLinkAsync(node, Deployment.AddedNode);
         // A neighbour whose only link is still down is not ready either. Without a store, its stop would lose messages.
         var next = (node + 1) % Deployment.InitialNodes;
         if (_deployment.HasRedundantLinks() || _deployment.HasStore(next)) return;
