@@ -1,6 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
-using System.Reflection.Emit;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
 
@@ -12,9 +11,6 @@ public sealed class TrimmingAnnotationTests
     private const BindingFlags Declared = BindingFlags.DeclaredOnly | BindingFlags.Public | BindingFlags.NonPublic
         | BindingFlags.Static | BindingFlags.Instance;
 
-    private static readonly Dictionary<short, OpCode> s_opCodes = typeof(OpCodes).GetFields()
-        .Select(member => (OpCode)member.GetValue(null)!).ToDictionary(code => code.Value);
-
     private static IEnumerable<MethodBase> Methods => RepositoryLayout.Libraries
         .SelectMany(library => Assembly.Load(library.Name).GetTypes())
         .SelectMany(type => type.GetMembers(Declared).OfType<MethodBase>());
@@ -24,7 +20,7 @@ public sealed class TrimmingAnnotationTests
     public void Type_parameter_keeps_the_members_that_its_callees_need() => Assert.All(
         from caller in Methods
         where caller.ContainsGenericParameters
-        from callee in CalleesOf(caller)
+        from callee in MethodBodyReader.CalleesOf(caller)
         from pair in TypeArgumentsOf(callee)
         where pair.Argument.IsGenericParameter && !KeptBy(pair.Argument).HasFlag(KeptBy(pair.Parameter))
         select $"{caller.DeclaringType}.{caller.Name} must annotate {pair.Argument} for {callee}.",
@@ -57,27 +53,4 @@ public sealed class TrimmingAnnotationTests
         .. callee.DeclaringType is { IsGenericType: true } type
             ? type.GetGenericArguments().Zip(type.GetGenericTypeDefinition().GetGenericArguments()) : [],
     ];
-
-    private static IEnumerable<MethodBase> CalleesOf(MethodBase caller)
-    {
-        var il = caller.GetMethodBody()?.GetILAsByteArray() ?? [];
-        for (var at = 0; at < il.Length;)
-        {
-            var code = s_opCodes[il[at] == OpCodes.Prefix1.Value ? (short)((il[at] << 8) | il[at + 1]) : il[at]];
-            at += code.Size;
-            if (code.OperandType == OperandType.InlineMethod)
-                yield return caller.Module.ResolveMethod(
-                    BitConverter.ToInt32(il, at), caller.DeclaringType!.GetGenericArguments(),
-                    caller.IsGenericMethod ? caller.GetGenericArguments() : null)!;
-            at += code.OperandType switch
-            {
-                OperandType.InlineNone => 0,
-                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
-                OperandType.InlineVar => 2,
-                OperandType.InlineI8 or OperandType.InlineR => 8,
-                OperandType.InlineSwitch => 4 + (4 * BitConverter.ToInt32(il, at)),
-                _ => 4,
-            };
-        }
-    }
 }

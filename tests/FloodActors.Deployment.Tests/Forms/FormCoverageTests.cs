@@ -1,5 +1,4 @@
 using System.Reflection;
-using System.Reflection.Emit;
 using Akka.Actor;
 
 namespace FloodActors.Deployments;
@@ -57,7 +56,7 @@ public sealed class FormCoverageTests
     private static void AssertCalled(
         string[] packages, Func<MethodInfo, bool> isWanted, IEnumerable<Delegate> forms, int atLeast)
     {
-        var called = forms.Distinct().SelectMany(form => CalledBy(form.Method)).ToList();
+        var called = forms.Distinct().SelectMany(form => MethodBodyReader.CalleesOf(form.Method)).ToList();
         var methods = packages.SelectMany(package => Assembly.Load($"FloodActors{package}").ExportedTypes)
             .SelectMany(type => type.GetTypeInfo().DeclaredMethods)
             .Where(method => method is { IsPublic: true, IsSpecialName: false, Name: not nameof(Equals) })
@@ -85,16 +84,4 @@ public sealed class FormCoverageTests
     private static bool HasDelivery(Type type) =>
         s_deliveries.Contains(type.IsGenericType ? type.GetGenericTypeDefinition() : type)
         || type.GenericTypeArguments.Any(HasDelivery);
-
-    /// <summary>Finds the methods of other assemblies that IL calls or makes delegates of, by overload.</summary>
-    private static IEnumerable<MethodBase> CalledBy(MethodInfo caller)
-    {
-        const byte memberRefTable = 0x0A, methodSpecTable = 0x2B;
-        var il = caller.GetMethodBody()!.GetILAsByteArray()!;
-        return Enumerable.Range(0, il.Length - sizeof(int))
-            .Where(at => il[at] == OpCodes.Call.Value || il[at] == OpCodes.Callvirt.Value
-                || (at > 0 && (short)((il[at - 1] << 8) | il[at]) == OpCodes.Ldftn.Value))
-            .Where(at => il[at + sizeof(int)] is memberRefTable or methodSpecTable)
-            .Select(at => caller.Module.ResolveMethod(BitConverter.ToInt32(il, at + 1))!);
-    }
 }

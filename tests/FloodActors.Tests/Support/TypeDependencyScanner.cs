@@ -10,10 +10,6 @@ internal static class TypeDependencyScanner
         BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static
             | BindingFlags.DeclaredOnly;
 
-    private static readonly Dictionary<short, OpCode> Codes =
-        typeof(OpCodes).GetFields(BindingFlags.Public | BindingFlags.Static)
-            .Select(field => (OpCode)field.GetValue(null)!).ToDictionary(code => code.Value);
-
     public static IEnumerable<Type> Of(Type type) =>
         type.GetInterfaces().Append(type.BaseType)
             .Concat(type.GetFields(All).Select(field => field.FieldType))
@@ -26,30 +22,9 @@ internal static class TypeDependencyScanner
         foreach (var parameter in method.GetParameters()) yield return parameter.ParameterType;
         if (method.GetMethodBody() is not { } body) yield break;
         foreach (var local in body.LocalVariables) yield return local.LocalType;
-        var owner = method.DeclaringType!;
-        var ofType = owner.IsGenericType ? owner.GetGenericArguments() : null;
-        var ofMethod = method.IsGenericMethod ? method.GetGenericArguments() : null;
-        var code = body.GetILAsByteArray()!;
-        for (var at = 0; at < code.Length;)
-        {
-            var operation = Codes[code[at] == 0xFE ? (short)(0xFE00 | code[at + 1]) : code[at]];
-            at += operation.Size;
-            if (operation.OperandType is OperandType.InlineMethod or OperandType.InlineField or OperandType.InlineType
-                or OperandType.InlineTok)
-            {
-                var member = method.Module.ResolveMember(BitConverter.ToInt32(code, at), ofType, ofMethod);
-                yield return member as Type ?? member?.DeclaringType;
-            }
-            at += operation.OperandType switch
-            {
-                OperandType.InlineNone => 0,
-                OperandType.ShortInlineBrTarget or OperandType.ShortInlineI or OperandType.ShortInlineVar => 1,
-                OperandType.InlineVar => 2,
-                OperandType.InlineI8 or OperandType.InlineR => 8,
-                OperandType.InlineSwitch => 4 + (4 * BitConverter.ToInt32(code, at)),
-                _ => 4,
-            };
-        }
+        var members = MethodBodyReader.OperandsOf(
+            method, OperandType.InlineMethod, OperandType.InlineField, OperandType.InlineType, OperandType.InlineTok);
+        foreach (var member in members) yield return member as Type ?? member.DeclaringType;
     }
 
     /// <summary>Returns a type's element type, or the type itself with its generic arguments.</summary>
