@@ -72,6 +72,8 @@ internal static class NodeRegistration
         if (deployment.HasStore(node)) settings["store:path"] = Path.Combine(identity.Folder, $"node{node}.db");
         // Peers then forget a node within every outage, as they do by default after two minutes.
         if (deployment.ShortPeerGrace) settings["peer-grace"] = "1s";
+        // A short job links and sends during its leave, with code that is not compiled yet. That time depends on load.
+        if (node == Deployment.JobNode) settings["leave-timeout"] = "20s";
         if (deployment.TopicRule) settings["topics:0"] = $"{OrderApplication.BurstTopic}: capacity = 10";
         if (deployment.Host != HostKind.Cluster && dialled.Count > 0)
             settings[deployment.Topology == Topology.Seeds ? "seeds" : "peers"] = string.Join(',', dialled);
