@@ -67,12 +67,14 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
             await AwaitLinkAsync(node, peer: (node + 1) % Deployment.InitialNodes);
     }
 
+    /// <summary>A link that stays down breaks a rule, so CI does not retry the scenario.</summary>
     private Task AwaitLinkAsync(int node, int peer)
     {
         var run = Current(node).Run;
         var earlierReports = run.LinkedPeers.Count;
         Current(node).RequestLinkReport($"node{peer}");
-        return WaitAsync(() => run.LinkedPeers.Count > earlierReports, $"node{peer} is linked with {run.Name}");
+        return WaitAsync(
+            () => run.LinkedPeers.Count > earlierReports ? [] : [$"{run.Name} has no link with node{peer}."]);
     }
 
     private async Task ApplyAsync(DeploymentEvent one)
