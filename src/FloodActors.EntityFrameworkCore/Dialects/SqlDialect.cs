@@ -45,6 +45,14 @@ internal class SqlDialect
             .Dialect ?? Standard;
     }
 
+    /// <summary>Configures a context that is about to save outbox rows, so that a successful save has them.</summary>
+    public virtual void PrepareForSaves(DbContext context)
+    {
+    }
+
+    /// <summary>Configures the database so that the relay's polls do not disturb the application's saves.</summary>
+    public virtual Task PrepareForPollsAsync(DbContext context, CancellationToken cancellation) => Task.CompletedTask;
+
     /// <summary>
     /// Makes the connection's next query read only committed rows. That is needed if <see cref="KeepsIsolationLevel"/>
     /// is true, because the connection's previous user may have left it at <c>READ UNCOMMITTED</c>.

@@ -204,6 +204,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
 
         async Task<long> GetIdentityAsync(OutboxTable table)
         {
+            await table.PrepareForPollsAsync(stopping).ConfigureAwait(false);
             var value = await table.GetIdentityAsync(stopping).ConfigureAwait(false);
             _usage.Connected = table.ConnectedAddress;
             return value;

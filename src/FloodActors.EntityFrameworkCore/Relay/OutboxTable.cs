@@ -92,6 +92,10 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     public Task<T> ReadAsync<T>(Func<IQueryable<FloodOutboxMessage>, Task<T>> query, CancellationToken cancellation) =>
         Sql.ReadAsync(query, cancellation);
 
+    /// <inheritdoc cref="SqlDialect.PrepareForPollsAsync"/>
+    public Task PrepareForPollsAsync(CancellationToken cancellation) =>
+        SqlDialect.Of(_context).PrepareForPollsAsync(_context, cancellation);
+
     /// <summary>Returns <see cref="FloodOutboxIdentity.Value"/>, and inserts the row if it is missing.</summary>
     public async Task<long> GetIdentityAsync(CancellationToken cancellation)
     {

@@ -29,6 +29,7 @@ internal sealed class UnsavedRowTracker
     {
         OutboxTable.ThrowIfMissing(context);
         (_context, _lease, _waker, _usage) = (context, context.ContextId, waker, usage);
+        SqlDialect.Of(context).PrepareForSaves(context);
         DatabaseEventObserver.EnsureSubscribed();
         context.SavedChanges += (_, _) => OnSaved();
         context.SaveChangesFailed += (_, _) => EndAttempt();
