@@ -21,7 +21,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     /// <summary>Membership changes within this interval are handled as a batch.</summary>
     private static readonly TimeSpan MembershipDebounce = TimeSpan.FromMilliseconds(20);
 
-    private static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
+    internal static readonly TimeSpan CheckInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>
     /// For this many periodic checks after a member is removed from the cluster, any new link to that member is closed.
@@ -51,8 +51,8 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private readonly string _self;
     private readonly string _path;
     private readonly Dictionary<string, int> _removedMembers = [];
-    private readonly Dictionary<string, long> _exitDeadlinesMs = []; // of removed members that had begun to leave
-    private readonly Dictionary<string, ulong> _leavingProcesses = []; // linked when a member began to leave, or 0
+    private readonly Dictionary<string, long> _exitDeadlinesMs = []; // for the links of removed members
+    private readonly Dictionary<string, ulong> _memberProcesses = []; // the first one linked; 0 if a leave came first
     private bool _isPeerQueryPending;
 
     public ClusterFloodActor(Flood flood, ClusterFloodSettings settings)
@@ -157,17 +157,16 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         {
             if (changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting })
                 _exitDeadlinesMs[address] = Now + (long)_flood.Settings.LeaveTimeout.TotalMilliseconds;
-            // The member had begun to leave, but was then marked as down. It gets no time to hand over its messages, so
-            // the deadline for closing its link is now. CheckDepartures closes the link, after checking that it does
-            // not lead to a restarted process at the same address.
-            else if (_leavingProcesses.ContainsKey(address)) _exitDeadlinesMs.TryAdd(address, Now);
+            // A downed member gets no time to hand over its messages, so the deadline for closing its link is now.
+            // CheckDepartures closes the link, unless it leads to a restarted process at the same address.
+            else if (_memberProcesses.ContainsKey(address)) _exitDeadlinesMs.TryAdd(address, Now);
             else OnMemberRemoved(address);
         }
         else if (_members.IsMember(address))
         {
             _removedMembers.Remove(address);
             _exitDeadlinesMs.Remove(address);
-            if (_members.Active.Contains(address)) _leavingProcesses.Remove(address);
+            if (_members.Active.Contains(address)) _memberProcesses.Remove(address);
         }
         ScheduleMembershipUpdate();
     }
@@ -226,15 +225,18 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     /// For each member that has left the cluster and has a deadline in <see cref="_exitDeadlinesMs"/>, calls
     /// <see cref="OnMemberRemoved"/> once its link has closed or that deadline has passed. A member that was restarted
     /// at the same address gets a further <see cref="RejoinTimeoutMs"/>. To detect a restart, the method records the id
-    /// (the incarnation) of the linked process while the member is leaving, and compares it with the current id.
+    /// (the incarnation) of each member's first linked process, and compares it with the current id.
     /// </summary>
     private void CheckDepartures(IReadOnlyList<PeerInfo> peers)
     {
-        foreach (var address in _members.Leaving) _leavingProcesses.TryAdd(address, ProcessAt(address));
+        foreach (var peer in peers)
+            if (peer.Connected && AddressOf(peer.Address) is var address && _members.IsMember(address))
+                _memberProcesses.TryAdd(address, peer.Incarnation);
+        foreach (var address in _members.Leaving) _memberProcesses.TryAdd(address, 0);
         foreach (var (address, deadlineMs) in _exitDeadlinesMs.ToList())
         {
             var process = ProcessAt(address);
-            var isSuccessor = _leavingProcesses.GetValueOrDefault(address, process) != process;
+            var isSuccessor = _memberProcesses.GetValueOrDefault(address, process) != process;
             if (process == 0 || Now >= deadlineMs + (isSuccessor ? RejoinTimeoutMs : 0)) OnMemberRemoved(address);
         }
 
@@ -278,7 +280,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private void OnMemberRemoved(string address)
     {
         _exitDeadlinesMs.Remove(address);
-        _leavingProcesses.Remove(address);
+        _memberProcesses.Remove(address);
         if (address == _self) return;
         Expel(address + _path, nonMember: address);
         _removedMembers[address] = DisconnectChecks;

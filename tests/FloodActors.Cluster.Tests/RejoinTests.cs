@@ -16,8 +16,8 @@ public sealed class RejoinTests
         """;
 
     /// <summary>The successor is ready once it has this link, so a rollout goes on and relies on it.</summary>
-    [Fact]
-    public async Task Successor_of_a_leaving_member_keeps_its_link_while_the_cluster_downs_that_member()
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Successor_of_a_member_keeps_its_link_while_the_cluster_downs_that_member(bool isLeaving)
     {
         // Only the member that has dialled a link dials it again.
         var (dialling, dialled) = (FreePort.Next(), FreePort.Next());
@@ -28,10 +28,15 @@ public sealed class RejoinTests
         {
             await old.Cluster.JoinAsync(staying.Address);
             await Eventually.Holds(() => staying.Links == 1 && staying.CountUp == 2, "the members are linked");
+            // A node learns the process of an active member in its periodic check of the links.
+            if (!isLeaving) await Task.Delay(3 * ClusterFloodActor.CheckInterval);
             await old.Flood.LeaveAsync();
         }
-        staying.Cluster.Leave(Address.Parse(AddressAt(dialled)));
-        await WhenOtherIsLeavingAsync(staying);
+        if (isLeaving)
+        {
+            staying.Cluster.Leave(Address.Parse(AddressAt(dialled)));
+            await WhenOtherIsLeavingAsync(staying);
+        }
 
         await using var successor = StartAt(dialled, "successor");
         await successor.Flood.WhenConnectedAsync(1).WaitAsync(Eventually.DefaultTimeout);
