@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using System.Security.Cryptography;
 
 namespace FloodActors.Store.Tests;
 
@@ -25,10 +26,10 @@ public sealed class KilledWriterTests : StoreTestBase
                 if (long.TryParse(line, CultureInfo.InvariantCulture, out var later)) confirmed = later;
             await writer.WaitForExitAsync();
 
-            var left = new[] { File, $"{File}-wal" }.Select(System.IO.File.ReadAllBytes).ToList();
+            var left = HashFiles();
             using (var reader = SqliteStore.Open(new StoreOpenOptions(File) { ReadOnly = true }))
                 Assert.InRange(reader.Load().Next, confirmed, long.MaxValue);
-            Assert.Equal(left, new[] { File, $"{File}-wal" }.Select(System.IO.File.ReadAllBytes));
+            Assert.Equal(left, HashFiles());
 
             using var disk = SqliteStore.Open(new StoreOpenOptions(File));
             var node = disk.Load();
@@ -41,6 +42,10 @@ public sealed class KilledWriterTests : StoreTestBase
             next = node.Next;
         }
         Assert.True(next > 0);
+
+        // xUnit needs many seconds to compare nested arrays of this size.
+        string[] HashFiles() => [.. new[] { File, $"{File}-wal" }
+            .Select(path => Convert.ToHexString(SHA256.HashData(System.IO.File.ReadAllBytes(path))))];
     }
 
     [Fact]
