@@ -70,8 +70,11 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
             var followsRestart = _subscriber.MayBeTold && run != runs[0]
                 && (at - s_noticeDelay < run.SubscribedAt || !(at - s_noticeDelay > run.Process.ReadyAt));
             if (!followsRestart && !ledger.Overloads.Any(one => one.From < at && at - s_noticeDelay < one.To))
-                yield return $"{notice} has no cause.";
+                yield return $"{notice} has no cause. It came {DescribeTime(at)}.";
         }
+
+        string DescribeTime(long at) => at > run.Process.StoppingAt ? "during the stop"
+            : at > run.Process.ReadyAt ? "while the node was ready" : "before the node was ready";
 
         // Only a message that was lost at first, or that a restarted node catches up on, can be late.
         bool MayHideLate(HandlerCall call) => _subscriber.Form.Traits.HasFlag(Traits.HidesLate)
