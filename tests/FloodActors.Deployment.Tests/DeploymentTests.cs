@@ -4,15 +4,12 @@ namespace FloodActors.Deployments;
 
 /// <summary>
 /// Checks the sample, or the seeds, named scenarios and drawn variants of named scenarios in <c>FLOOD_DEPLOYMENTS</c>,
-/// such as <c>17,5000-5199,five,late:1-30,aged:1-20</c>.
+/// such as <c>17,5000-5199,five,late:1-30,aged:1-20</c>. <c>even</c> and <c>odd</c> each select half of the sample.
 /// </summary>
 [Trait("Tier", "Integration")]
 public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<DeploymentPool>
 {
-    private static readonly string[] s_names =
-        Environment.GetEnvironmentVariable("FLOOD_DEPLOYMENTS") is { Length: > 0 } names
-            ? [.. names.Split(',').SelectMany(ParseRange)]
-            : [.. Sample()];
+    private static readonly List<string> s_names = Select(Environment.GetEnvironmentVariable("FLOOD_DEPLOYMENTS"));
 
     public static TheoryData<string> Names(bool inContainers) =>
         new(s_names.Where(one => IsContainer(one) == inContainers));
@@ -23,20 +20,35 @@ public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<Deploym
     [DeploymentTheory(inContainers: true), MemberData(nameof(Names), true, DisableDiscoveryEnumeration = true)]
     public Task Every_message_is_handled_while_containers_are_replaced(string scenario) => CheckAsync(scenario);
 
+    [Fact]
+    public void Halves_of_the_sample_together_have_each_scenario_once() =>
+        Assert.Equal(Select(null).Order(), Select("even").Concat(Select("odd")).Order());
+
     private Task CheckAsync(string name) => pool.CheckAsync(
         name, s_names.Where(one => new DeploymentTheoryAttribute(IsContainer(one)).Skip is null), CreateRunner);
 
-    /// <summary>Spreads the container scenarios over the sample, because they need the most CPU time.</summary>
-    private static List<string> Sample()
+    private static List<string> Select(string? selection) => selection switch
     {
-        var names = Scenario.Sample().Select(scenario => $"{scenario.Seed}").ToList();
-        var named = ContainerScenario.Named.Keys.Concat(HostNameScenario.Named.Keys).ToList();
+        null or "" => Sample(_ => true),
+        "even" => Sample(int.IsEvenInteger),
+        "odd" => Sample(int.IsOddInteger),
+        _ => [.. selection.Split(',').SelectMany(ParseRange)],
+    };
+
+    /// <summary>Spreads the container scenarios over the sample, because they need the most CPU time.</summary>
+    /// <param name="isSelected">Selects the scenarios of each kind by their index.</param>
+    private static List<string> Sample(Func<int, bool> isSelected)
+    {
+        var names = Part(Scenario.Sample().Select(scenario => $"{scenario.Seed}"));
+        var named = Part(ContainerScenario.Named.Keys.Concat(HostNameScenario.Named.Keys));
         var spacing = (names.Count / named.Count) + 1;
         foreach (var (index, name) in named.Index()) names.Insert(spacing * index, name);
         // Aged and job scenarios wait for up to a minute, so they must not start last.
         var slow = AgedScenario.Named.Keys.Concat(JobScenario.Sample.Select(seed => $"{JobScenario.DrawnName}:{seed}"));
-        foreach (var (index, name) in slow.Index()) names.Insert(spacing * index, name);
+        foreach (var (index, name) in Part(slow).Index()) names.Insert(spacing * index, name);
         return names;
+
+        List<string> Part(IEnumerable<string> all) => [.. all.Where((_, index) => isSelected(index))];
     }
 
     private static Runner CreateRunner(string name)
