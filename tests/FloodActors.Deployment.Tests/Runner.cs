@@ -68,6 +68,17 @@ internal abstract class Runner(string description) : IAsyncDisposable
         SettledAt = now;
     }
 
+    /// <summary>
+    /// Opens a period in which a group may repeat messages, and waits until the earlier ones are safe from that. A
+    /// member's completions precede its later messages, so a further settling shows that every node has them.
+    /// </summary>
+    protected async Task BeginFailureAsync(Period period)
+    {
+        Ledger.Failures.Add(period);
+        await Task.Delay(TimeSpan.FromMilliseconds(500));
+        await SettleAsync();
+    }
+
     protected NodeProcess Current(int node) => Processes.Last(process => process.Run.Node == node);
 
     protected async Task StopAsync(int node)

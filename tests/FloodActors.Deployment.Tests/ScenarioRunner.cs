@@ -46,9 +46,8 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
         var period = new Period(SettledAt);
         if (one.BurstMegabytes > DeploymentEvent.BurstWithinWindow) Ledger.Overloads.Add(period);
         if (one.Kind is EventKind.Kill or EventKind.Freeze or EventKind.CutOff || !_deployment.HasRedundantLinks())
-            Ledger.Failures.Add(period);
-        // A group may repeat what it finished just before a failure, so those messages must lie within the period.
-        await Task.Delay(TimeSpan.FromMilliseconds(500));
+            await BeginFailureAsync(period);
+        else await Task.Delay(TimeSpan.FromMilliseconds(500));
         Note($"{one}");
         await ApplyAsync(one);
         await SettleAsync();

@@ -139,13 +139,6 @@ internal sealed partial class ContainerRunner(ContainerScenario scenario)
         StartSuccessor(replica);
     }
 
-    private async Task BeginFailureAsync(Period period)
-    {
-        Ledger.Failures.Add(period);
-        // A group may repeat what it finished just before a failure, so those messages must lie within the period.
-        await Task.Delay(TimeSpan.FromMilliseconds(500));
-    }
-
     private async Task KillTogetherAsync(List<Replica> replicas, long? durableUntil = null)
     {
         Note($"Killing {string.Join(" and ", replicas.Select(replica => replica.Run.Name))}");
