@@ -164,8 +164,8 @@ groups:
         annotations:
           summary: "Retention on {{ $labels.flood_node }} deleted messages that {{ $labels.flood_subscriber }} had not
             handled."
-          description: "The consumer was stopped or too slow for longer than the store keeps messages. Check
-            flood.store.keep-unhandled and the store's size limit."
+          description: "A durable subscription fell behind by more than flood.store.keep-bytes, or messages passed
+            flood.store.keep-unhandled."
       - alert: FloodInvalidRecords
         # The series appears with the first invalid record.
         expr: increase(flood_records_invalid_total[15m]) > 0
@@ -209,13 +209,23 @@ groups:
           summary: "{{ $labels.flood_group }} has {{ printf \"%.0f\" $value }} unfinished messages and the lag is
             growing."
           description: "The handlers are too slow for the traffic. Add members, or raise MaxConcurrency."
+      - alert: FloodGroupBacklogNearlyFull
+        expr: max by (job, namespace, flood_name, flood_group, flood_topic) (flood_store_backlog_usage) >= 0.5
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The backlog of {{ $labels.flood_group }} uses {{ $value | humanizePercentage }} of its room."
+          description: "At the limit, the topic refuses new messages. Start or add members, raise
+            flood.store.keep-bytes, or delete an abandoned group with
+            `flood delete-group {{ $labels.flood_group }} --topic {{ $labels.flood_topic }}`."
       - alert: FloodGroupPauseForgotten
         expr: max by (job, namespace, flood_name, flood_group, flood_topic) (flood_group_paused_seconds) > 3600
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.flood_group }} has been paused for {{ $value | humanizeDuration }}."
-          description: "The stores keep the backlog only within flood.store.keep-unhandled and flood.store.keep-bytes.
+          description: "The topic refuses new messages once the backlog fills its share of flood.store.keep-bytes.
             End the pause in the dashboard, or with `flood resume`."
       - alert: FloodGroupDeadLetters
         # The dead letters of a recurring job need no attention once a later run has succeeded.

@@ -85,7 +85,7 @@ internal sealed class FloodBackplane : IFusionCacheBackplane
         if (!_cache.HasDistributedCache && Fills?.IsFill(message, options) == false && message.CacheKey is { } key
             && !key.StartsWith(_tagKeyPrefix, StringComparison.Ordinal))
             Fills.OnLocalChange(key, message.Timestamp, isSet: message.Action == BackplaneMessageAction.EntrySet);
-        return new(Topic.PublishAsync(message, token));
+        return new(Topic.PublishAsync(message, PublishOptions.InMemory, token));
     }
 
     /// <inheritdoc/>

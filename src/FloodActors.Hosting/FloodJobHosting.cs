@@ -104,7 +104,7 @@ public static class FloodJobHosting
         Task<StopHandler> CheckAsync(IServiceProvider provider, Flood node, CancellationToken cancellation)
         {
             job.ThrowIfUnsupported(node);
-            node.Services.Catalog.DeclareJob(name);
+            node.Services.Ledger.DeclareJob(name);
             JobResponders.Start(node);
             return Task.FromResult<StopHandler>(_ => Task.CompletedTask);
         }

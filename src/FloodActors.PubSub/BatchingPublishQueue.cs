@@ -75,7 +75,8 @@ internal sealed class BatchingPublishQueue(FloodTopic<SerializedBroadcast[]> top
         {
             SerializedBroadcast[] broadcasts =
                 [.. batch.Where(e => e.Broadcast.HasValue).Select(e => e.Broadcast!.Value)];
-            var published = broadcasts.Length == 0 ? Task.CompletedTask : topic.PublishAsync(broadcasts);
+            var published = broadcasts.Length == 0
+                ? Task.CompletedTask : topic.PublishAsync(broadcasts, PublishOptions.InMemory);
             await published.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             var dropReason = published.IsCompletedSuccessfully
                 ? null : published.Exception?.InnerException?.Message ?? "The node has ended.";

@@ -83,7 +83,7 @@ internal sealed class HubBackplane : IDisposable
     private bool HasConnection(string id) => Connections.Find(id) is not null;
 
     private Task PublishAsync(BackplaneEnvelope envelope, CancellationToken cancellation) =>
-        _topic.PublishAsync(envelope with { Sender = _id }, cancellation);
+        _topic.PublishAsync(envelope with { Sender = _id }, PublishOptions.InMemory, cancellation);
 
     private async Task PublishPacedAsync(BackplaneEnvelope send, CancellationToken cancellation)
     {

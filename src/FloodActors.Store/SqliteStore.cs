@@ -75,12 +75,15 @@ internal sealed class SqliteStore : IMessageStore
             throw new StoreIOException($"{_path} was deleted or replaced while it was read: open it again.");
         using var snapshot = connection.Snapshot();
         var copies = new CopiedRangeTable(connection);
+        var oldest = connection.Run("SELECT first FROM messages ORDER BY first LIMIT 1") ?? 0;
+        var start = connection.Fact("deleted_before");
         var state = new StoreExtentAndSize(
-            connection.Run("SELECT first FROM messages ORDER BY first LIMIT 1") ?? 0,
+            connection.Run($"SELECT first FROM messages WHERE first >= {start} ORDER BY first LIMIT 1") ?? 0,
             copies.OldestTicks(connection.Run("SELECT first_ticks FROM messages ORDER BY first LIMIT 1") ?? 0),
             (connection.Run("PRAGMA page_count") * connection.Run("PRAGMA page_size")) ?? 0)
         {
             Missing = connection.Fact("missing"),
+            Kept = oldest < start ? (oldest, connection.Fact(KeptMessages.CountFact)) : default,
         };
         var log = (ulong)connection.Fact("log");
         var node = messages.Load(new RecoveredState(log, state, Next: 0), _setup);

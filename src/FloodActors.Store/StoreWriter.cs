@@ -102,7 +102,7 @@ internal sealed class StoreWriter : IDisposable
             if (_missed.Count > 0) ForgetHandled(writeBatch.Subscribers);
             var lostBefore = writeBatch.From - writeBatch.Unstored;
             if (writeBatch.Messages.Count > 0 && lostBefore > _messages.End) _tables.Subscribers.OnLost(lostBefore);
-            _sweeper.BeginWrite(writeBatch);
+            _sweeper.BeginWrite(writeBatch, _messages.Next);
             var groups = _messages.Write(writeBatch);
             _sweeper.Run(writeBatch.At, _messages.Next, groups);
             // Refuse the write unless the ballast reserves enough space to checkpoint it. A WAL that cannot be

@@ -98,6 +98,7 @@ internal sealed class PostMessageEndpoint(Flood flood, FloodPageOptions settings
             context.Response.StatusCode = rejection.Reason switch
             {
                 RejectReason.Busy => StatusCodes.Status429TooManyRequests,
+                RejectReason.BacklogFull => StatusCodes.Status507InsufficientStorage,
                 RejectReason.Leaving => StatusCodes.Status503ServiceUnavailable,
                 RejectReason.TooLarge => StatusCodes.Status413PayloadTooLarge,
                 _ => StatusCodes.Status400BadRequest,

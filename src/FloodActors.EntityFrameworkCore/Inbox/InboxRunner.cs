@@ -36,8 +36,8 @@ internal sealed class InboxRunner
 
     private Flood Flood => field ??= _handlers.FloodOf(_floodName, StepInbox.Description);
 
-    private long RetentionMs => (long)(_options.Retention?.TotalMilliseconds ?? RetentionMargin.TotalMilliseconds
-        + Math.Max(Flood.Settings.StoreKeepFor.TotalMilliseconds, Flood.Settings.StoreKeepUnhandled.TotalMilliseconds));
+    private long RetentionMs =>
+        (long)(_options.Retention ?? RetentionMargin + Flood.Settings.RepeatHorizon).TotalMilliseconds;
 
     public void StartMetrics() => _metrics.Start(Flood, Coverage.Names.Select(Coverage.ConsumerOf));
 

@@ -1,4 +1,5 @@
 using FloodActors.Groups;
+using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
 
 namespace FloodActors.EntityFrameworkCore;
@@ -17,8 +18,7 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
     private readonly HashSet<string> _relayedTopics = []; // only the relay uses this set
     private List<RememberedGroup> _remembered = [];
     private bool _mustRecall; // whether the relay may have added a group that _remembered lacks
-    private Dictionary<string, FloodMessage> _values = [];
-    private volatile GroupValues _cached = new(KeyChanges: -1, [], []);
+    private GroupValues _values = new(keyChanges: -1, []);
     private volatile ILookup<string, AwaitedGroup> _byTopic = Array.Empty<AwaitedGroup>().ToLookup(one => one.Topic);
 
     /// <summary>
@@ -40,9 +40,7 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
     /// Whether the flood stores a separate copy of a message for a group, because the group has dead-lettered the
     /// message or has postponed it until later. Such a copy remains after retention has deleted the log's entry.
     /// </summary>
-    public bool HasCopy(AwaitedGroup group, MessageId id) =>
-        _values.ContainsKey(ConsumerGroupKeyFormat.DeadLetter(group.Hash, id))
-        || _values.ContainsKey(ConsumerGroupKeyFormat.Postponed(group.Hash, id));
+    public bool HasCopy(AwaitedGroup group, MessageId id) => _values.HasCopy(group.Hash, id);
 
     /// <summary>
     /// Adds groups to the database's list, for each topic of the rows that is new to the relay in this term of the
@@ -55,7 +53,7 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         if (topics.Count == 0) return;
         // Date the entries before the groups are read. UpdateAsync then removes a group that is deleted meanwhile.
         var since = DateTimeOffset.UtcNow;
-        var groups = (await ReadValuesAsync().ConfigureAwait(false)).Progress.Keys
+        var groups = (await flood.Services.Ledger.ReadAsync().ConfigureAwait(false)).Progress.Keys
             .Where(key => key.Topic is { } topic && topics.Contains(topic))
             .Select(key => new GroupNameDto(key.Group, key.Topic)).ToList();
         if (groups.Count > 0)
@@ -85,7 +83,8 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
     {
         if (Interlocked.Exchange(ref _mustRecall, false))
             _remembered = await RememberedGroups.ReadAsync(table, cancellation).ConfigureAwait(false);
-        (_, var progress, _values) = await ReadValuesAsync().ConfigureAwait(false);
+        _values = await flood.Services.Ledger.ReadAsync().ConfigureAwait(false);
+        var progress = _values.Progress;
         HashSet<GroupNameDto> own =
         [
             .. registered,
@@ -102,39 +101,21 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         if (deleted.Count + added.Count > 0)
             _remembered = await RememberedGroups.ChangeAsync(table, added, deleted, since: null, cancellation)
                 .ConfigureAwait(false);
-        // A background job's topic is named after the consumer group that runs the job. That group can therefore be
-        // created, and the job's rows kept for it, before any instance that runs the job has started.
-        var absent = _topics.Where(topic => JobTopics.NameIn(topic) is not null)
-            .Select(topic => new GroupNameDto(JobTopics.NameIn(topic)!, topic)).Where(name => DeletedAt(name) is null)
-            .Union(_remembered.Select(one => one.Name)).Except(present).ToList();
+        var absent = _remembered.Select(one => one.Name).Except(present).ToList();
         foreach (var (group, topic) in absent)
-            await flood.Services.Administration(topic!, group).CreateAsync().ConfigureAwait(false);
-        _byTopic = present.Concat(absent)
+            await flood.Services.Ledger.EnsureGroupAsync(topic!, group).ConfigureAwait(false);
+        // A job always awaits its own group. A deletion of that group finishes the earlier jobs, but no later one.
+        var ofJobs = _topics.Where(topic => JobTopics.NameIn(topic) is not null)
+            .Select(topic => new GroupNameDto(JobTopics.NameIn(topic)!, topic));
+        _byTopic = present.Union(absent).Union(ofJobs)
             .Select(name => new AwaitedGroup(
                 name.Topic!, name.Group, own.Contains(name), progress.GetValueOrDefault((name.Topic, name.Group))))
             .ToLookup(group => group.Topic);
     }
 
-    /// <summary>Returns the groups' replicated values. They are parsed again only if a key has changed.</summary>
-    private async Task<GroupValues> ReadValuesAsync()
-    {
-        var cached = _cached;
-        var (changes, values) = await flood.Invoke(node => (
-            node.State.Keys.Changes,
-            node.State.Keys.Changes == cached.KeyChanges ? null : node.State.Keys.Latest(GroupMessageDto.Topic)))
-            .ConfigureAwait(false);
-        return values is null ? cached
-            : _cached = new(changes, GroupProgress.Load(values), values.ToDictionary(value => value.Key!));
-    }
-
     /// <summary>Returns when an operator last deleted a group, in Unix milliseconds; null if that is unknown.</summary>
-    private long? DeletedAt(GroupNameDto name) =>
-        _values.GetValueOrDefault(ConsumerGroupKeyFormat.Deletion(ConsumerGroupKeyFormat.Hash(name.Topic, name.Group)))
-            is { } deletion ? (deletion.Appended ?? deletion.Received).ToUnixTimeMilliseconds() : null;
-
-    private sealed record GroupValues(
-        long KeyChanges, Dictionary<(string? Topic, string Group), GroupProgress> Progress,
-        Dictionary<string, FloodMessage> ByKey);
+    private long? DeletedAt(GroupNameDto name) => _values.DeletionOf(name.Topic, name.Group) is { } deletion
+        ? (deletion.Appended ?? deletion.Received).ToUnixTimeMilliseconds() : null;
 }
 
 /// <summary>

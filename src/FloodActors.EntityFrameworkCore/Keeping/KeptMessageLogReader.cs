@@ -1,5 +1,5 @@
 using FloodActors.Groups;
-using FloodActors.Groups.Records;
+using FloodActors.Groups.Ledger;
 using FloodActors.Jobs;
 using FloodActors.Storage;
 
@@ -16,12 +16,10 @@ internal sealed class KeptMessageLogReader(Flood flood)
     private readonly RunningNodeLogReader _log = flood.CreateLogReader();
     private long? _readUpTo;
 
-    /// <summary>
-    /// Removes from <c>ids</c> the id of each message that is in the log before the position <c>before</c>.
-    /// </summary>
-    public async Task RemoveLoggedAsync(HashSet<MessageId> ids, long before, CancellationToken cancellation)
+    /// <summary>Removes from <c>ids</c> the id of each message that is in the log.</summary>
+    public async Task RemoveLoggedAsync(HashSet<MessageId> ids, CancellationToken cancellation)
     {
-        var (first, _) = await _log.GetBoundsAsync(cancellation).ConfigureAwait(false);
+        var (first, before) = await _log.GetBoundsAsync(cancellation).ConfigureAwait(false);
         await SearchAsync(ids, first, before, _ => { }, cancellation).ConfigureAwait(false);
     }
 
@@ -65,17 +63,8 @@ internal sealed class KeptMessageLogReader(Flood flood)
     private static void Apply(
         FloodMessage record, Dictionary<MessageId, KeptMessage> messages, HashSet<string> groupIds)
     {
-        if (GroupMessageCodec.NameIn(record.Body.Span) is not { } name || !groupIds.TryGetValue(name, out var group))
-            return;
-        try
-        {
-            if (GroupMessageCodec.Decode(GroupMessageCodec.Parse(record.Body.Span)) is not WorkCompleted done) return;
-            foreach (var id in done.Ids.Concat(done.ContentIds)) messages.GetValueOrDefault(id)?.OnFinished(group);
-        }
-        catch (InvalidDataException)
-        {
-            // An invalid record completes nothing. The group's members count and log it.
-        }
+        if (LoggedRecord.Read(record, groupIds.Contains) is not { } read) return;
+        foreach (var id in read.Finished) messages.GetValueOrDefault(id)?.OnFinished(read.GroupId);
     }
 
     /// <summary>

@@ -1,5 +1,5 @@
 using FloodActors.Keys;
-using FloodActors.Nodes;
+using FloodActors.ScheduledMessages;
 
 namespace FloodActors.EntityFrameworkCore;
 
@@ -71,23 +71,25 @@ internal sealed record KeptRow(RowKey Key, string Topic, MessageId? Id, Schedule
 
     public static string TopicOf(byte[] header) => MessageHeader.TextOf(MessageHeader.TopicOf(header)) ?? "";
 
-    /// <summary>
-    /// Returns the row's state and, if the row's message is waiting for its due time, that scheduled message. Call this
-    /// method on the node's thread, because it reads the node's state.
-    /// </summary>
-    public (KeptRowState State, ScheduledMessage? Waiting) StateIn(Node node)
+    /// <summary>Returns each row with its state, and with what the schedule knows about it.</summary>
+    public static async Task<List<(KeptRow Row, KeptRowState State, ScheduleLookup Found)>> LookUpAsync(
+        Flood flood, IReadOnlyList<KeptRow> rows)
     {
-        if (Change is not { } change) return (KeptRowState.Published, null);
-        var keys = node.State.Keys;
-        if (keys.FindLatest(change) is not { } latest
+        var found = await flood.Services.Schedule.LookUpAsync(rows.Select(row => (row.Change, row.Id)))
+            .ConfigureAwait(false);
+        return [.. rows.Zip(found, (row, one) => (row, row.StateBy(one), one))];
+    }
+
+    private KeptRowState StateBy(ScheduleLookup found)
+    {
+        if (Change is not { } change) return KeptRowState.Published;
+        if (found.Latest is not { } latest
             || (latest.Version, latest.Author).CompareTo((change.Version, change.Author.Incarnation)) < 0)
-            return (KeptRowState.Unapplied, null);
-        if (Id is not { } id) return (KeptRowState.Void, null);
-        if (latest.Supersedes(change))
-            return (node.State.HasSeen(id) ? KeptRowState.Published : KeptRowState.Void, null);
+            return KeptRowState.Unapplied;
+        if (Id is null) return KeptRowState.Void;
+        if (latest.Supersedes(change)) return found.IsSeen ? KeptRowState.Published : KeptRowState.Void;
         // Nothing has cancelled or replaced the row's message. Either the message still waits in the schedule, or the
         // scheduler has published it and has replaced its entry with a tombstone.
-        return keys.EntryOf(change.Header) is { } entry && keys.Schedule.Find(entry) is { } waiting
-            ? (KeptRowState.Scheduled, waiting) : (KeptRowState.Published, null);
+        return found.Waiting is null ? KeptRowState.Published : KeptRowState.Scheduled;
     }
 }

@@ -1,4 +1,3 @@
-using FloodActors.Groups.Records;
 using FloodActors.Keys;
 
 namespace FloodActors.EntityFrameworkCore;
@@ -77,9 +76,9 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             }
             // Delete a row whose scheduled message a later row cancels or replaces. If the relay published both rows
             // instead, and the message were overdue, it could be delivered before the relay reached the later row.
-            var obsolete = await flood.Invoke(node => replaced
-                .FindAll(row => row.StateIn(node).State == KeptRowState.Unapplied && row.Id is { } id
-                    && !node.State.HasSeen(id))).ConfigureAwait(false);
+            var obsolete = (await KeptRow.LookUpAsync(flood, replaced).ConfigureAwait(false))
+                .Where(one => one is { State: KeptRowState.Unapplied, Row.Id: not null, Found.IsSeen: false })
+                .Select(one => one.Row);
             await DeleteAsync(RowsOf(obsolete), cancellation).ConfigureAwait(false);
             candidates.AddRange(await FindUnknownAsync(kept).ConfigureAwait(false));
             if (hasMore && candidates.Count < MaxCandidates) continue;
@@ -125,9 +124,10 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         List<FloodOutboxMessage> rows, RowKeeper keeper, CancellationToken cancellation)
     {
         rows.RemoveAll(row => !_toReschedule.Remove(row.Id) || !ReservedTopics.IsScheduled(row.Header));
-        var latest = await flood.Invoke(node => rows.ToDictionary(
-            row => row, row => node.State.Keys.FindLatest(ScheduleChange.TryDecode(row.Header, row.Body)!)))
+        var found = await flood.Services.Schedule
+            .LookUpAsync(rows.Select(row => (ScheduleChange.TryDecode(row.Header, row.Body), (MessageId?)null)))
             .ConfigureAwait(false);
+        var latest = rows.Zip(found).ToDictionary(pair => pair.First, pair => pair.Second.Latest);
         var unknown = rows.FindAll(row => latest[row] is null);
         var results = await flood.Services.Deferred.AppendAsync(
             unknown.Select(row => (row.Kind, keeper.HeaderOf(row), row.Body)), DurabilityLevel.OnDisk)
@@ -160,20 +160,19 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     /// Returns the rows whose messages may be missing, judging only by the node's memory: the message is not waiting in
     /// the schedule, and its id is not among the recent ids that the node remembers for deduplication.
     /// </summary>
-    private Task<List<KeptRow>> FindUnknownAsync(List<KeptRow> rows) => flood.Invoke(node => rows
-        .Where(row => row.StateIn(node).State switch
+    private async Task<List<KeptRow>> FindUnknownAsync(List<KeptRow> rows) =>
+        (await KeptRow.LookUpAsync(flood, rows).ConfigureAwait(false)).Where(one => one.State switch
         {
             KeptRowState.Scheduled => false,
             // Void means that the schedule has a higher version for this row's schedule id. Restore the row anyway if
             // that version comes from an earlier row of this outbox, because the later row must win. The case arises if
             // a wrong clock gave the earlier row the higher version, and this flood still has that row's entry from a
             // previous time when it held the outbox's lease.
-            KeptRowState.Void => row.Id is not null
-                && node.State.Keys.FindLatest(row.Change!)!.Row is { } other && other.Outbox == outbox
-                && other.Id < row.Key.Id,
-            _ => row.Id is not { } id || !node.State.HasSeen(id),
+            KeptRowState.Void => one.Row.Id is not null && one.Found.Latest!.Row is { } other && other.Outbox == outbox
+                && other.Id < one.Row.Key.Id,
+            _ => !one.Found.IsSeen,
         })
-        .Select(row => row with { Change = null }).ToList());
+        .Select(one => one.Row with { Change = null }).ToList();
 
     /// <summary>
     /// Returns the rows whose messages are neither in the log nor stored as a consumer group's dead-lettered or
@@ -183,11 +182,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     {
         var ids = rows.Select(row => row.Id).OfType<MessageId>().ToHashSet();
         if (ids.Count == 0) return rows.FindAll(row => row.Id is null);
-        foreach (var key in (await GroupValueDto.ReadAllAsync(flood).ConfigureAwait(false)).Select(value => value.Key!))
-            if ((ConsumerGroupKeyFormat.MessageIn(key) ?? ConsumerGroupKeyFormat.PostponedIn(key)) is { } id)
-                ids.Remove(id);
-        var end = await flood.Invoke(node => node.State.Log.Next).ConfigureAwait(false);
-        await _log.RemoveLoggedAsync(ids, end, cancellation).ConfigureAwait(false);
+        ids.ExceptWith((await flood.Services.Ledger.ReadAsync().ConfigureAwait(false)).CopiedIds);
+        await _log.RemoveLoggedAsync(ids, cancellation).ConfigureAwait(false);
         return rows.FindAll(row => row.Id is not { } id || ids.Contains(id));
     }
 }

@@ -84,11 +84,10 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
     /// </param>
     private async Task AddAsync(IReadOnlyList<KeptRow> rows, bool isArriving)
     {
-        var states = await flood.Invoke(node => rows
-            .Select(row => (row.StateIn(node), isArriving && !node.State.HasSeen(row.Id!.Value))).ToList())
-            .ConfigureAwait(false);
-        foreach (var (row, ((state, waiting), isSearched)) in rows.Zip(states))
+        foreach (var (row, state, found) in await KeptRow.LookUpAsync(flood, rows).ConfigureAwait(false))
         {
+            var (waiting, isSearched) =
+                (state == KeptRowState.Scheduled ? found.Waiting : null, isArriving && !found.IsSeen);
             if (state == KeptRowState.Void || row.Id is not { } id)
             {
                 Finished.Add(row.Key);

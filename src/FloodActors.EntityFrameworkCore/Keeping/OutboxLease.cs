@@ -77,7 +77,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
 
     private async Task<(LeaseHolder Holder, FencingToken Token)> AcquireAsync(CancellationToken cancellation)
     {
-        var incarnation = await flood.Invoke(node => node.State.Self.Incarnation).ConfigureAwait(false);
+        var incarnation = (await flood.GetOriginAsync().ConfigureAwait(false)).Incarnation;
         for (LeaseHolder? awaited = null; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))
         {
             var view = await ReadAsync(cancellation).ConfigureAwait(false);
@@ -164,7 +164,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
             .WaitAsync(TimeSpan.FromMilliseconds(timing.DurationMs), cancellation);
 
     private async Task<bool> CanReachAsync(LeaseHolder holder) =>
-        holder.Incarnation == await flood.Invoke(node => node.State.Self.Incarnation).ConfigureAwait(false)
+        holder.Incarnation == (await flood.GetOriginAsync().ConfigureAwait(false)).Incarnation
         || (await flood.Services.PresenceAsync().ConfigureAwait(false)).Incarnations().Reachable
             .Contains(PresenceService.WriterOf(new MessageId(holder.Incarnation, 0)));
 

@@ -48,8 +48,7 @@ internal sealed class OutboxRelay(
     /// <summary>Relays a batch of new rows, and one of unreplicated rows. Returns true if more are ready.</summary>
     public async Task<bool> RelayAsync(OutboxTable table, CancellationToken cancellation)
     {
-        var (stores, logEnd) =
-            await flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next)).ConfigureAwait(false);
+        var (stores, logEnd) = await flood.Services.Deferred.GetStoresAsync().ConfigureAwait(false);
         if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
         // Until _hasTakenOver is set, SelectDue orders by id alone, so that the rejected or unreplicated rows of
         // earlier relay runs are published in order with the new rows. With KeepUntilFinished, that order makes the

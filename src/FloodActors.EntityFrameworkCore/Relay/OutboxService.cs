@@ -158,7 +158,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         var identity = await QueryAsync(GetIdentityAsync).ConfigureAwait(false);
         if (Keeping is not null)
             await Keeping.JoinAsync(identity, stopping).WaitAsync(abandoning).ConfigureAwait(false);
-        var self = await Flood.Invoke(node => node.State.Self).ConfigureAwait(false);
+        var self = await Flood.GetOriginAsync().ConfigureAwait(false);
         var task = Waker.RelayName = $"outbox-{Name[..Math.Min(Name.Length, 64)]}-{identity:x16}";
         var relayFailure = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
         using var participation = CancellationTokenSource.CreateLinkedTokenSource(stopping);

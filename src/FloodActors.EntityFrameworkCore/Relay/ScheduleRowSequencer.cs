@@ -31,13 +31,13 @@ internal sealed class ScheduleRowSequencer(Flood flood, long outbox)
     {
         var changes = rows.ConvertAll(row => ScheduleChange.TryDecode(row.Header, row.Body));
         if (changes.TrueForAll(change => change is null)) return rows.Count;
-        var applied = await flood.Invoke(node => changes.ConvertAll(
-            change => change is null ? null : node.State.Keys.FindLatest(change))).ConfigureAwait(false);
+        var applied = await flood.Services.Schedule.LookUpAsync(changes.Select(change => (change, (MessageId?)null)))
+            .ConfigureAwait(false);
         var inBatch = new Dictionary<string, ScheduleVersion>();
         foreach (var (index, row) in rows.Index())
         {
             if (changes[index] is not { } change || IsInsertedAgain(row, change)) continue;
-            var latest = inBatch.GetValueOrDefault(change.Key) ?? applied[index];
+            var latest = inBatch.GetValueOrDefault(change.Key) ?? applied[index].Latest;
             if (latest?.Supersedes(change) == true)
             {
                 if (!await FollowsAsync(table, row, latest, cancellation).ConfigureAwait(false)) continue;

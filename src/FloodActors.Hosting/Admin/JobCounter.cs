@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
 using GroupKey = (string? Topic, string Name);
 
@@ -22,22 +23,14 @@ internal sealed class JobCounter
     private (long Handled, long Failed) _totals;
     private long _keyChanges = -1;
 
-    /// <summary>
-    /// Returns the handler calls since this method was first called. The checkpoints are read again only if a keyed
-    /// value has changed.
-    /// </summary>
+    /// <summary>Returns the handler calls since this method was first called.</summary>
     public static async Task<(long Handled, long Failed)> SampleAsync(Flood flood)
     {
         var counter = flood.StateOf<JobCounter>();
-        var known = Volatile.Read(ref counter._keyChanges);
-        var (changes, values) = await flood.Invoke(node =>
-        {
-            var keys = node.State.Keys;
-            return (keys.Changes, keys.HasSeenGroups && keys.Changes > known ? keys.Latest(GroupMessageDto.Topic) : []);
-        }).ConfigureAwait(false);
+        var values = await flood.Services.Ledger.ReadAsync().ConfigureAwait(false);
         lock (counter._gate)
         {
-            if (changes > counter._keyChanges) counter.Add(changes, values);
+            if (values.KeyChanges > counter._keyChanges) counter.Add(values);
             while (counter._recent.TryPeek(out var oldest) && Stopwatch.GetElapsedTime(oldest.At) > RateWindow)
                 counter._recent.Dequeue();
             return counter._totals;
@@ -53,14 +46,13 @@ internal sealed class JobCounter
                     / RateWindow.TotalSeconds;
     }
 
-    private void Add(long keyChanges, FloodMessage[] values)
+    private void Add(GroupValues values)
     {
         Dictionary<(GroupKey, ulong), CheckpointDto> current = [];
         var checkpoints =
-            from written in values.GroupBy(value => value.IsOwn)
-            from progress in GroupProgress.Load(written)
+            from progress in values.Progress
             from checkpoint in progress.Value.Checkpoints
-            select (progress.Key, checkpoint, IsOwn: written.Key);
+            select (progress.Key, checkpoint, IsOwn: progress.Value.OwnMembers.Contains(checkpoint.Member));
         foreach (var (group, checkpoint, isOwn) in checkpoints)
         {
             current[(group, checkpoint.Member)] = checkpoint;
@@ -72,6 +64,6 @@ internal sealed class JobCounter
             _totals.Failed += Math.Max(0, checkpoint.Failed - (last?.Failed ?? 0));
             if (handled > 0) _recent.Enqueue((Stopwatch.GetTimestamp(), group, handled));
         }
-        (_previous, _keyChanges) = (current, keyChanges);
+        (_previous, _keyChanges) = (current, values.KeyChanges);
     }
 }

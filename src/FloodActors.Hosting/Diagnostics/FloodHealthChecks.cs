@@ -69,6 +69,9 @@ internal static class FloodHealthChecks
         if (await MessageScheduler.FindProblemAsync(flood).WaitAsync(QueryTimeout, cancellation).ConfigureAwait(false)
             is { } overdue)
             warning = warning is null ? overdue : $"{warning}\n{overdue}";
+        foreach (var backlog in await flood.Services.Ledger.DescribeLargeBacklogsAsync()
+            .WaitAsync(QueryTimeout, cancellation).ConfigureAwait(false))
+            warning = warning is null ? backlog : $"{warning}\n{backlog}";
         var leases = string.Concat(flood.Services.Fences.DescribeLeases().Select(lease => $"\n{lease}"));
         return warning is not null
             ? HealthCheckResult.Degraded(warning + leases, data: data)

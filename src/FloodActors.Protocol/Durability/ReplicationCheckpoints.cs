@@ -50,10 +50,13 @@ internal sealed class ReplicationCheckpoints(
     public bool HasUnsaved => _unsaved.Count > 0 && !AreProvisional;
 
     /// <summary>
-    /// The position of the oldest message that can be sent to a peer with a store. Memory may retain messages for slow
+    /// The position from which a peer with a store can be sent every message. Memory may retain messages for slow
     /// readers after the local store has deleted them.
     /// </summary>
     public long First => Math.Min(storedLog.First, log.First);
+
+    /// <summary>Where a copy of the log begins. Before <see cref="First"/>, it has only the kept messages.</summary>
+    private long Oldest => Math.Min(storedLog.Oldest, log.First);
 
     /// <summary>
     /// How many of a peer's newest messages this node recognizes by their ids. Older ids may have left the
@@ -102,7 +105,7 @@ internal sealed class ReplicationCheckpoints(
         if (!peer.AwaitsCheckpoint) return;
         // The peer has not yet said where to resume. Start its cursor at the oldest available message, because a cursor
         // can only move forward.
-        peer.Cursor.BeginAt(First);
+        peer.Cursor.BeginAt(Oldest);
         peer.SkipCounts.BeginLink(); // messages evicted from memory can still be sent from the store
     }
 
@@ -180,11 +183,11 @@ internal sealed class ReplicationCheckpoints(
     /// </summary>
     private void Start(Peer peer, long? checkpoint)
     {
-        var first = Math.Max(First,
+        var first = Math.Max(Oldest,
             log.Next - (checkpoint is null ? peer.CatchUpDepth : storedLog.SpanOf(peer.CatchUpDepth)));
         // Find the first message that the peer expects. Without a checkpoint, that is the log start that was last
         // reported to the peer. Messages deleted since then count as skipped.
-        var due = checkpoint ?? peer.DeletedAnnounced;
+        var due = peer.Outbox.LossesFrom = checkpoint ?? peer.DeletedAnnounced;
         // A peer without a checkpoint is new, so treat the whole existing log as history. Retention may delete some of
         // it before the peer reads it.
         peer.SkipCounts.SetHistoryEnd(historyEnd: checkpoint is null ? log.Next : 0);

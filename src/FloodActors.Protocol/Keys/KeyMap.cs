@@ -93,6 +93,12 @@ internal sealed partial class KeyMap(
     /// <inheritdoc cref="KeyTable.HasSeenGroups"/>
     public bool HasSeenGroups => _table.HasSeenGroups;
 
+    /// <inheritdoc cref="KeyTable.GroupChanges"/>
+    public long GroupChanges => _table.GroupChanges;
+
+    /// <inheritdoc cref="KeyTable.GroupsChanged"/>
+    public void WatchGroups(Action changed) => _table.GroupsChanged = changed;
+
     /// <summary>
     /// The number of values and tombstones that could not be retained. Peers may wrongly assume that this node has
     /// them.

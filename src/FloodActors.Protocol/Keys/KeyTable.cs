@@ -77,6 +77,12 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     /// <summary>True once the table has held a value of a consumer group or singleton task.</summary>
     public bool HasSeenGroups { get; private set; }
 
+    /// <summary>Counts the checkpoints and deletions of groups that have appeared or gone.</summary>
+    public long GroupChanges { get; private set; }
+
+    /// <summary>Called when <see cref="GroupChanges"/> has risen. It must return at once.</summary>
+    public Action? GroupsChanged { get; set; }
+
     /// <summary>The number of updates that have freed quota, by removing a value or making it smaller.</summary>
     public long Releases { get; private set; }
 
@@ -210,7 +216,15 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
             EntriesFor(entry.Name).Add(entry.Name, entry);
             quota.AdjustUsage(1, 0);
         }
-        HasSeenGroups |= hasValue && Ascii.Equals(MessageHeader.TopicOf(message.Header), ConsumerGroupKeyFormat.Topic);
+        if (Ascii.Equals(MessageHeader.TopicOf(message.Header), ConsumerGroupKeyFormat.Topic))
+        {
+            HasSeenGroups |= hasValue;
+            if (hasValue != hadValue && ConsumerGroupKeyFormat.DecidesExistence(MessageHeader.KeyOf(message.Header)))
+            {
+                GroupChanges++;
+                GroupsChanged?.Invoke();
+            }
+        }
         if (entry.IsRemoved) quota.RemoveTombstone(entry);
         quota.AdjustUsage(0, added);
         if (hadValue && (!hasValue || added < 0)) Releases++;

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.IO.Hashing;
 using System.Text;
+using System.Text.Json;
 
 namespace FloodActors;
 
@@ -47,6 +48,29 @@ internal static class ConsumerGroupKeyFormat
     public static string? HashInRelocation(ReadOnlySpan<byte> header) =>
         MessageHeader.HeadersOf(header).GetValueOrDefault(RelocationHeader);
 
+    /// <summary>
+    /// Returns the group that a record or vote names, as <c>TOPIC/GROUP</c>, or null if it names none. Members write it
+    /// first, so the rest is not read.
+    /// </summary>
+    public static string? GroupIdIn(ReadOnlySpan<byte> json)
+    {
+        var reader = new Utf8JsonReader(json);
+        try
+        {
+            for (reader.Read(); reader.Read() && reader.TokenType == JsonTokenType.PropertyName; reader.Skip())
+                if (reader.ValueTextEquals("name"u8) && reader.Read()) return reader.GetString();
+            return null;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Returns the topics that a group's id may name. There can be several, if a name has a slash.</summary>
+    public static IEnumerable<string> TopicsIn(string groupId) =>
+        Enumerable.Range(0, groupId.Length).Where(index => groupId[index] == '/').Select(index => groupId[..index]);
+
     public static string Checkpoint(string hash, ulong member) =>
         string.Create(CultureInfo.InvariantCulture, $"c:{hash}:{member:x16}");
 
@@ -75,6 +99,9 @@ internal static class ConsumerGroupKeyFormat
     public static bool IsJobSchedule(string key) => key.StartsWith("j:", StringComparison.Ordinal);
 
     public static bool IsCheckpoint(string key) => key.StartsWith("c:", StringComparison.Ordinal);
+
+    /// <summary>Whether a key in UTF-8 is a <see cref="Checkpoint"/> or a <see cref="Deletion"/>.</summary>
+    public static bool DecidesExistence(ReadOnlySpan<byte> key) => key.StartsWith("c:"u8) || key.StartsWith("x:"u8);
 
     public static bool IsDeadLetter(string key) => key.StartsWith("d:", StringComparison.Ordinal);
 

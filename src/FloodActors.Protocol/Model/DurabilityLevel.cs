@@ -1,8 +1,8 @@
 namespace FloodActors;
 
 /// <summary>
-/// The durability level (write concern) that a publish waits for. Without one, a publish completes once the message is
-/// in memory, and replication continues in the background.
+/// The durability level (write concern) that a publish waits for. For the default, see
+/// <c>PublishOptions.Durability</c>.
 /// </summary>
 /// <example><code>
 /// await orders.PublishAsync(order, new PublishOptions { Durability = DurabilityLevel.OnDisk });
@@ -14,6 +14,9 @@ public readonly record struct DurabilityLevel
 
     /// <summary>Waits until the message is durable in this node's store, where it survives a power failure.</summary>
     public static DurabilityLevel OnDisk { get; }
+
+    /// <summary>Waits only until the message is in this node's memory, where a crash can lose it.</summary>
+    public static DurabilityLevel InMemory { get; } = new() { IsInMemory = true };
 
     /// <summary>The number of peers that must store the message, in addition to this node.</summary>
     public int Peers { get; private init; }
@@ -27,6 +30,11 @@ public readonly record struct DurabilityLevel
         get => field == default ? DefaultTimeout : field;
         init => field = value;
     }
+
+    internal bool IsInMemory { get; private init; }
+
+    /// <summary>A shorter limit for the peers alone, so that a frozen peer cannot hold up the caller.</summary>
+    internal TimeSpan? PeerTimeout { get; init; }
 
     /// <summary>
     /// True if the wait for peers ends once every linked store has refused the message. The library's own callers try

@@ -46,4 +46,9 @@ public enum RejectReason
 
     /// <summary>Store writes are failing, and <c>flood.store.on-failure</c> is <c>refuse</c>.</summary>
     StoreFailed,
+
+    /// <summary>
+    /// The unfinished messages of a consumer group fill the topic's share of <c>flood.store.keep-bytes</c>.
+    /// </summary>
+    BacklogFull,
 }

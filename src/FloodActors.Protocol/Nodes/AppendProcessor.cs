@@ -133,7 +133,7 @@ internal sealed class AppendProcessor(
     {
         var state = node.State;
         var header = StampedHeader(request.Header);
-        if (CheckAppend(request, header) is { } rejection)
+        if ((CheckAppend(request, header) ?? CheckRoom(request)) is { } rejection)
         {
             Refuse(request, rejection);
             return;
@@ -150,6 +150,12 @@ internal sealed class AppendProcessor(
     private FloodRejection? CheckAppend(in AppendRequest request, byte[]? header) =>
         node.AppendRejection ?? (request.Until is null && !node.State.Validation.Applies(header)
             ? null : node.State.Validation.CheckAppend(request with { Header = header }));
+
+    /// <summary>Refuses a message of a topic whose backlog is full. A repeat takes no room.</summary>
+    private FloodRejection? CheckRoom(in AppendRequest request) =>
+        node.State.Backlogs.Check(MessageHeader.TopicOf(request.Header)) is { } rejection
+        && !(node.Settings.MessageId == MessageIdMode.Content && node.State.HasSeen(request.ContentId))
+            ? rejection : null;
 
     /// <summary>
     /// Returns a copy of the header with the append time. Consecutive appends with the same header and time share it.

@@ -18,7 +18,7 @@ internal sealed partial class Node
     /// a peer with a store is linked. Such a job is an ordinary message and not a scheduled one.
     /// </summary>
     public static DurabilityLevel JobDurability => DurabilityLevel.OnPeers(1)
-        with { Timeout = ScheduleCopyTimeout, EndsWhenRefused = true, NeedsLinkedStore = true };
+        with { PeerTimeout = ScheduleCopyTimeout, EndsWhenRefused = true, NeedsLinkedStore = true };
 
     /// <summary>
     /// What a due message waits for. If this node does not store its topic, it is published as long as a link may

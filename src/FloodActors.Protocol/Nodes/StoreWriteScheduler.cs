@@ -89,21 +89,22 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         if (until.NeedsLinkedStore && !PeerStoreTracker.IsAnyLinked(node)) until = DurabilityLevel.OnDisk;
         var (log, keys) = (node.State.Log, node.State.Keys);
         var (now, timeoutMs) = (node.At.Now, (long)until.Timeout.TotalMilliseconds);
-        _nextTimeoutAt = Math.Min(_nextTimeoutAt, now + timeoutMs);
+        var peerTimeoutMs = (long?)until.PeerTimeout?.TotalMilliseconds ?? timeoutMs;
+        _nextTimeoutAt = Math.Min(_nextTimeoutAt, now + peerTimeoutMs);
         var isUnstored = keys.Topics.IsUnstored(request.Header);
         _mayComplete |= !appended.IsNew || isUnstored || node.State.StoredLog.HasFailed;
         var message = new PendingPeerCopies(appended.Id, log.Next, request.HasKey ? keys.Changes : 0)
         {
             Size = request.Body.Length, IsKeyed = request.HasKey, IsDuplicate = !appended.IsNew && !request.HasKey,
             Header = request.Header, IsUnstored = isUnstored, EndsWhenRefused = until.EndsWhenRefused,
-            RequiredCopies = until.Peers, OverdueAt = now + PeerCopySelector.WaitMsFor(timeoutMs),
+            RequiredCopies = until.Peers, OverdueAt = now + PeerCopySelector.WaitMsFor(peerTimeoutMs),
         };
         if (until.Peers > 0)
         {
             node.Durability.PeerCopies.Await(message);
             if (request.HasKey) node.State.ExpediteKeys();
         }
-        _waiters.Add(new AppendAwaitingDurability(request.Completion!, appended, message, now + timeoutMs));
+        _waiters.Add(new(request.Completion!, appended, message, now + timeoutMs, now + peerTimeoutMs));
         node.State.Shared.PendingWork |= PendingWork.Save;
     }
 
@@ -149,6 +150,9 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         _writing = node.Durability.WriteBuffer.BuildBatch(node.At, isWhole) with
         {
             RequiresSync = mustSync,
+            AwaitsGroups =
+                state.Keys.GroupChanges != state.StoredLog.CoveredGroupChanges || state.StoreCopy.SyncedLogEnd == 0,
+            Unfinished = state.Backlogs.Unfinished,
             AgeClock = state.StoredLog.Ages.TakeSnapshot(state.Shared.UptimeMs, isFinal: false),
         };
         node.Driver.Write(_writing);
@@ -195,7 +199,7 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         var points = node.State.Subscribers.EncodeResumePoints();
         return node.Durability.WriteBuffer.BuildBatch(node.At, isFull: true) with
         {
-            ResumePoints = points,
+            ResumePoints = points, AwaitsGroups = true,
             SummarySnapshot = node.State.StoredLog.Summary?.TakeSnapshot(node.State.Log.Next, isFinal: true),
             AgeClock = node.State.StoredLog.Ages.TakeSnapshot(node.State.Shared.UptimeMs, isFinal: true),
         };
@@ -295,6 +299,7 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         var isRefused = message.EndsWhenRefused && message.IsRefusedByAll(node.State.Peers);
         var peersAwaitedUntil = peers >= message.RequiredCopies || isRefused
             ? long.MinValue : _expectedPeers?.ExpectsMoreUntil(peers, hasOtherNodes()) ?? long.MaxValue;
+        peersAwaitedUntil = Math.Min(peersAwaitedUntil, waiter.PeerTimeoutAt);
         var awaitsPeers = node.At.Now < peersAwaitedUntil;
         if (((!isHere && !message.IsUnstored) || awaitsPeers) && !isOver)
         {
@@ -312,6 +317,8 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
     /// <param name="Appended">The result, without its durability fields.</param>
     /// <param name="Message">The message to be stored.</param>
     /// <param name="TimeoutAt">The timeout, in milliseconds of the monotonic clock.</param>
+    /// <param name="PeerTimeoutAt">The time after which the append waits only for this node's store.</param>
     private sealed record AppendAwaitingDurability(
-        ICompletion<AppendResult> Answer, Appended Appended, PendingPeerCopies Message, long TimeoutAt);
+        ICompletion<AppendResult> Answer, Appended Appended, PendingPeerCopies Message, long TimeoutAt,
+        long PeerTimeoutAt);
 }

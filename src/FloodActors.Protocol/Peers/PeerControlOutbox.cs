@@ -48,6 +48,9 @@ internal sealed class PeerControlOutbox
     /// </summary>
     public StoredLogReader? StoreReader { get; set; }
 
+    /// <summary>The peer expects no message before this position, but is offered the kept ones.</summary>
+    public long LossesFrom { get; set; }
+
     /// <summary>
     /// The catch-up request of a peer that is offered the whole stored log, while that lasts. Messages that the peer
     /// already has are left out.

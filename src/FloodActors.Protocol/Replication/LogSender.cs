@@ -72,7 +72,7 @@ internal sealed class LogSender(
         if (retention.HasUnstoredTopics || storedLog.State.Unstored > 0) peer.Gaps.OnSkipped();
         var isFiltered = outbox.StoreFilter is not null || cursor.Scanned < storedLog.Summary?.ColdEnd;
         if (outbox.StoreReader is null || (isFiltered && outbox.StoreReader.IdsOnly))
-            outbox.StoreReader = new StoredLogReader(storedLog, shared) { IdsOnly = !isFiltered };
+            outbox.StoreReader = new(storedLog, shared) { IdsOnly = !isFiltered, LossesFrom = outbox.LossesFrom };
         while (cursor.Scanned < log.First)
         {
             if (!HasCapacity(builder)) return false;

@@ -85,13 +85,10 @@ internal sealed record StoreOpenOptions(string Path)
     /// <summary>The retention period. See <see cref="RetentionClock"/>.</summary>
     public TimeSpan KeepFor { get; init; } = TimeSpan.MaxValue;
 
-    /// <summary>
-    /// The retention period for messages that a durable subscription has not handled. See
-    /// <see cref="SubscriptionOffset"/>.
-    /// </summary>
-    public TimeSpan KeepUnhandled { get; init; } = TimeSpan.FromDays(30);
+    /// <summary>The retention period for messages that a durable subscription or a group has not handled.</summary>
+    public TimeSpan KeepUnhandled { get; init; } = TimeSpan.MaxValue;
 
-    /// <summary>The oldest messages are deleted when the log exceeds this size.</summary>
+    /// <summary>The size beyond which messages are deleted; see <see cref="Retention.MessageNeed"/>.</summary>
     public long KeepBytes { get; init; } = long.MaxValue;
 
     /// <summary>Per-topic rules that shorten retention.</summary>
@@ -102,7 +99,10 @@ internal sealed record StoreOpenOptions(string Path)
 }
 
 /// <summary>The state of the store after a write.</summary>
-/// <param name="First">The position of the oldest stored message; the next position if the store is empty.</param>
+/// <param name="First">
+/// The start of the log; the next position if the store is empty. Before it, the store has only the kept messages,
+/// which a consumer group or a durable subscription still needs.
+/// </param>
 /// <param name="OldestTicks">
 /// The value of <see cref="StoreStats.Oldest"/> in UTC ticks; 0 if the store is empty.
 /// </param>
@@ -113,6 +113,12 @@ internal readonly record struct StoreExtentAndSize(long First, long OldestTicks,
     /// The size of SQLite's write-ahead log, which grows while a long-running reader blocks WAL checkpoints.
     /// </summary>
     public long WalBytes { get; init; }
+
+    /// <summary>The position of the oldest kept message, and the number of kept messages.</summary>
+    public (long From, long Count) Kept { get; init; }
+
+    /// <summary>The position of the oldest stored message, kept or not.</summary>
+    public long Oldest => Kept.Count > 0 ? Kept.From : First;
 
     /// <summary>
     /// The number of messages after <see cref="First"/> that were evicted from memory while store writes were failing.
@@ -145,7 +151,7 @@ internal readonly record struct StoreExtentAndSize(long First, long OldestTicks,
     public bool HasMoreToDelete { get; init; }
 
     /// <summary>Returns the number of stored messages, given the next log position.</summary>
-    public long CountBefore(long next) => next - First - Missing - Unstored;
+    public long CountBefore(long next) => next - First - Missing - Unstored + Kept.Count;
 }
 
 /// <summary>A store operation failed.</summary>

@@ -28,6 +28,12 @@ internal record LogRangeQuery(long From, long Before)
     /// <summary>The durable subscription whose <see cref="PostponedCopies"/> replace deleted messages.</summary>
     public (string Name, string? Topic)? Subscription { get; init; }
 
+    /// <summary>
+    /// The position from which a page reports the messages that retention has deleted. With null, it reports only those
+    /// before the oldest message, and passes over the gaps between the kept messages.
+    /// </summary>
+    public long? LossesFrom { get; init; }
+
     /// <summary>Restricts the result to these ids; null for all.</summary>
     public IReadOnlySet<MessageId>? Wanted { get; init; }
 

@@ -55,7 +55,7 @@ internal sealed class LogSummary(int maxOrigins)
     public static RecoveredState Load(RecoveredState stored, int maxOrigins, Func<LogRangeQuery, LogRangePage> read)
     {
         var summary = new LogSummary(maxOrigins);
-        var from = Math.Max(summary.ReadSnapshot(stored.SummarySnapshot), stored.State.First);
+        var from = Math.Max(summary.ReadSnapshot(stored.SummarySnapshot), stored.State.Oldest);
         for (var before = stored.Next - stored.Recent.Count; from < before;)
         {
             try

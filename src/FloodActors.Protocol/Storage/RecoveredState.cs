@@ -211,6 +211,15 @@ internal sealed record WriteBatch
     /// </summary>
     public long OffsetsCoverEnd { get; init; }
 
+    /// <summary>
+    /// True while the node may have messages of a group that has no offset yet: a group has just appeared, or a copy of
+    /// a peer's store has yet to bring its groups. Retention then spares the messages that arrive meanwhile.
+    /// </summary>
+    public bool AwaitsGroups { get; init; }
+
+    /// <inheritdoc cref="Retention.GroupBacklogs.Unfinished"/>
+    public IReadOnlyDictionary<(string Topic, string Group), Retention.UnfinishedPositions>? Unfinished { get; init; }
+
     public bool IsEmpty => Progress is null && ResumePoints is null && PeerPositions is null
         && Messages.Count + Keys.Count + DeletedKeys.Count + EvictedTombstones.Count + Origins.Count
         + Checkpoints.Count + Subscribers.Count + DeadLetters.Count + DeadLetterCommands.Count == 0;

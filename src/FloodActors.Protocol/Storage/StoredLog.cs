@@ -24,8 +24,11 @@ internal sealed class StoredLog
     /// <summary>The extent and size of the store, as reported by its last write.</summary>
     public StoreExtentAndSize State { get; set; }
 
-    /// <summary>The position of the oldest stored message.</summary>
+    /// <inheritdoc cref="StoreExtentAndSize.First"/>
     public long First => State.First;
+
+    /// <inheritdoc cref="StoreExtentAndSize.Oldest"/>
+    public long Oldest => State.Oldest;
 
     /// <summary>
     /// Every message before this log position has been written to the store, or belongs to a topic that is configured
@@ -71,6 +74,9 @@ internal sealed class StoredLog
 
     /// <inheritdoc cref="WriteBatch.OffsetsCoverEnd"/>
     public long OffsetsCoverEnd { get; set; }
+
+    /// <summary>The value of <see cref="Keys.KeyMap.GroupChanges"/> up to which every group has an offset.</summary>
+    public long CoveredGroupChanges { get; set; }
 
     /// <summary>
     /// The position up to which messages may be delivered to durable subscribers. A message is delivered only after it
@@ -208,6 +214,9 @@ internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext sha
     /// <inheritdoc cref="LogRangeQuery.Topic"/>
     public byte[]? Topic { get; init; }
 
+    /// <inheritdoc cref="LogRangeQuery.LossesFrom"/>
+    public long LossesFrom { get; init; }
+
     /// <inheritdoc cref="LogRangeQuery.Subscription"/>
     public (string Name, string? Topic)? Subscription { get; init; }
 
@@ -231,7 +240,7 @@ internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext sha
         _before = before;
         storedLog.RequestRead(_pending = new PendingRangeRead(position, before, OnPage)
         {
-            IdsOnly = IdsOnly, Topic = Topic, Subscription = Subscription,
+            IdsOnly = IdsOnly, Topic = Topic, Subscription = Subscription, LossesFrom = LossesFrom,
         });
         return null;
     }

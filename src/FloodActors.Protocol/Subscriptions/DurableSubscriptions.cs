@@ -65,6 +65,9 @@ internal sealed partial class DurableSubscriptions
         });
     }
 
+    /// <summary>The topics that have an offset.</summary>
+    public AwaitedTopics Topics { get; } = new();
+
     /// <summary>The subscriptions' dead-letter queues.</summary>
     public DeadLetterQueues DeadLetters { get; }
 
@@ -89,6 +92,7 @@ internal sealed partial class DurableSubscriptions
     public void Restore(RecoveredState stored)
     {
         foreach (var offset in stored.Subscribers) _offsets[(offset.Name, offset.Topic)] = offset;
+        foreach (var key in _offsets.Keys) Topics.Add(key);
         _offsetsAtStartup = stored.Subscribers.GroupBy(offset => offset.Name)
             .ToDictionary(of => of.Key, of => of.ToList());
         foreach (var (name, topic, count) in stored.Missed) _missed[(name, topic)] = count;
@@ -115,7 +119,7 @@ internal sealed partial class DurableSubscriptions
     }
 
     /// <summary>Returns the reason why a durable subscription cannot be started, or null if it can.</summary>
-    public string? CheckSubscribe(string name, string? topic)
+    public string? CheckSubscribe(string name, string? topic, bool isLimited = true)
     {
         if (!_storedLog.HasStore)
             return $"The subscriber '{name}' needs a store to keep its offset: set flood.store.path.";
@@ -123,11 +127,15 @@ internal sealed partial class DurableSubscriptions
             return $"The subscriber '{name}' cannot resume from its offset: {reason}.";
         if (_active.ContainsKey((name, topic)))
             return $"The subscriber '{name}' is already active on this node: end it first, or choose another name.";
-        return _offsets.ContainsKey((name, topic)) || _offsets.Count < _maxCount || TryEvictStale()
+        return !isLimited || _offsets.ContainsKey((name, topic)) || _offsets.Count < _maxCount || TryEvictStale()
             ? null
             : $"Cannot add '{name}': this node already has {_maxCount} durable subscriptions. Raise "
                 + "flood.listener.max-names, or delete unused ones with flood.Store.DeleteSubscriptionAsync.";
     }
+
+    /// <summary>True for the offset of a consumer group, with or without a member on this node.</summary>
+    public static bool IsOfGroup(string name, long keyChange) =>
+        keyChange == GroupKeyChange || name.StartsWith(ConsumerGroupKeyFormat.OffsetPrefix, StringComparison.Ordinal);
 
     /// <summary>True if a member of a consumer group was the last to use this name.</summary>
     public bool IsGroup(string name, string? topic) =>
@@ -147,6 +155,7 @@ internal sealed partial class DurableSubscriptions
     {
         var (name, topic) = subscriber.Key;
         _active.Add(subscriber.Key, subscriber);
+        Topics.Add(subscriber.Key, subscriber.Topic?.Name);
         _idleUpdateQueue.Enqueue(subscriber);
         if (_missed.Remove(subscriber.Key, out var missed)) subscriber.Missed = missed;
         if (_offsets.TryGetValue(subscriber.Key, out var offset))
@@ -221,7 +230,9 @@ internal sealed partial class DurableSubscriptions
         if (_active.ContainsKey((name, topic))) return $"The subscriber '{name}' is active: end it first.";
         if (!_offsets.TryGetValue((name, topic), out var offset))
         {
-            if (CheckSubscribe(name, topic) is { } full) return full;
+            // The limit on names must not leave a group's messages unprotected.
+            if (CheckSubscribe(name, topic, isLimited: !IsOfGroup(name, 0)) is { } refusal) return refusal;
+            Topics.Add((name, topic));
             offset = new SubscriptionOffset(name, topic, 0, _keys.Changes, 0);
         }
         _offsets[(name, topic)] =
@@ -235,6 +246,7 @@ internal sealed partial class DurableSubscriptions
     {
         if (_active.ContainsKey((name, topic)) || !_offsets.Remove((name, topic))) return false;
         _unsaved.Add((name, topic));
+        Topics.Remove((name, topic));
         if (_offsetsAtStartup.TryGetValue(name, out var before))
         {
             before.RemoveAll(offset => offset.Topic == topic);
@@ -372,7 +384,9 @@ internal sealed partial class DurableSubscriptions
     {
         if (_fullAt == _storedLog.First) return false;
         var gone = _offsets.Values
-            .Where(offset => offset.Position < _storedLog.First && !_active.ContainsKey((offset.Name, offset.Topic)))
+            .Where(offset => !_active.ContainsKey((offset.Name, offset.Topic))
+                && !IsOfGroup(offset.Name, offset.KeyChange)
+                && (offset.Position < _storedLog.Oldest || _missed.ContainsKey((offset.Name, offset.Topic))))
             .OrderBy(offset => offset.UsedTicks).Take(1 + (_maxCount / 64)).ToList();
         foreach (var offset in gone) Forget(offset.Name, offset.Topic);
         if (gone.Count == 0) _fullAt = _storedLog.First;

@@ -1,3 +1,5 @@
+using FloodActors.Retention;
+
 namespace FloodActors.Store;
 
 /// <content>
@@ -12,8 +14,6 @@ internal sealed partial class RetentionSweeper
     private const long MaxSubscriptionGraceTicks = 10 * TimeSpan.TicksPerMinute;
 
     private readonly CopiedRangeTable _copies = new(connection);
-    private readonly PreparedSqliteStatement _rowIn = connection.Prepare(
-        "SELECT first, count, first_ticks FROM messages WHERE first >= ? AND first < ? ORDER BY first LIMIT 1");
     private long _offsetsCoverEnd;
 
     /// <summary>Copied rows that end after this position are left alone.</summary>
@@ -23,8 +23,8 @@ internal sealed partial class RetentionSweeper
     public void RecordAges(long first, List<FloodMessage> row) => _copies.Add(first, row, _retentionClock!.UptimeTicks);
 
     /// <summary>
-    /// Deletes expired copied rows in log order. As in the store that they came from, an unhandled message also retains
-    /// the rows after it. Returns false if more than <c>max</c> rows may have expired.
+    /// Deletes expired copied rows in log order. An unhandled message in the middle of the log also retains the rows
+    /// after it, which may have its records. Returns false if more than <c>max</c> rows may have expired.
     /// </summary>
     private bool DeleteOldCopies(long next, int max)
     {
@@ -39,19 +39,28 @@ internal sealed partial class RetentionSweeper
                 _copies.RemoveEmpty(range.First, range.End);
                 continue;
             }
-            var isFirst = row.First == _first.First;
-            var isUnhandled = subscribers.AreWaitedFor(row.First, row.End, mayCopy: isFirst && HasRoomForCopies);
+            if (row.First == _first.First)
+            {
+                PassFirst(next);
+                continue;
+            }
+            var rule = Kept.RuleBefore(row.End);
+            var isUnhandled = rule.FirstOffset < row.End
+                && _rows.Read(row.First)?.Exists(message => rule.NeedOf(message) != MessageNeed.None) != false;
             if (isUnhandled && uptime - range.PublishedUptimeTicks <= setup.KeepUnhandled.Ticks) break;
-            if (isFirst) DeleteFirst(next);
-            else DeleteFromMiddle(row, next, isLoss: isUnhandled);
+            DeleteFromMiddle(row, next, isLoss: isUnhandled);
         }
         return true;
     }
 
-    private void DeleteFromMiddle(in MessageBatchRow row, long next, bool isLoss)
+    private void DeleteFromMiddle(in MessageRow row, long next, bool isLoss)
     {
         _gaps.Begin(_first.First);
-        Delete(row, next);
+        if (isLoss) Kept.DeleteUnhandled(row, next, includesGroups: true);
+        else _rows.Delete(row, next);
+        _rows.DropOldIds(next);
+        _copies.RemoveEmpty(row.First, row.End);
+        _hasFreed = true;
         if (isLoss) _gaps.RecordLoss(row.End, row.Count);
         _announceable.Remove(row.First, row.Count);
         SaveMissing(_missing + row.Count);
@@ -71,18 +80,12 @@ internal sealed partial class RetentionSweeper
             var age = uptime - range.PublishedUptimeTicks;
             var hasPassedLimit = limits.Any(limit => limit < age);
             for (var from = range.First; hasPassedLimit && FirstRowIn(from, range.End) is { } row; from = row.End)
-                if (_compactor.CompactGroup(row.First, row.End, next, age) is > 0 and var count)
+                if (Compactor.CompactGroup(row.First, row.End, next, age) is > 0 and var count)
                     gone.Add((row.First, count));
             _copies.SetDue(range, range.PublishedUptimeTicks + limits.Where(limit => limit >= age).Cast<long?>().Min());
         }
         return true;
     }
 
-    private MessageBatchRow? FirstRowIn(long from, long before)
-    {
-        if (!_rowIn.Set(1, from).Set(2, before).Step()) return null;
-        var row = new MessageBatchRow(_rowIn.Number(0), _rowIn.Number(1), _rowIn.Number(2));
-        _rowIn.Reset();
-        return row;
-    }
+    private MessageRow? FirstRowIn(long from, long before) => _rows.FirstIn(Math.Max(from, Kept.End), before);
 }

@@ -3,10 +3,11 @@ using FloodActors.Storage;
 namespace FloodActors.Store;
 
 /// <summary>
-/// Enforces retention by deleting the oldest rows of the <c>messages</c> table, each of which holds a group of
-/// consecutive messages. Each write deletes only a few rows, which bounds write latency. <see cref="IsEligible"/>
-/// decides whether a row may be deleted. Messages of topics with shorter retention are removed earlier by
-/// <see cref="TopicCompactor"/>, and rows that were copied from another store by <see cref="DeleteOldCopies"/>.
+/// Enforces retention by moving the start of the log past the oldest rows of the <c>messages</c> table, each of which
+/// holds a group of consecutive messages. <see cref="KeptMessages"/> deletes what nobody needs in such a row. Each
+/// write passes only a few rows, which bounds write latency. Messages of topics with shorter retention are removed
+/// earlier by <see cref="TopicCompactor"/>, and rows that were copied from another store by
+/// <see cref="DeleteOldCopies"/>.
 /// </summary>
 internal sealed partial class RetentionSweeper(
     SqliteStoreConnection connection, StoreOpenOptions setup, SubscriberTables subscribers)
@@ -18,6 +19,9 @@ internal sealed partial class RetentionSweeper(
 
     /// <summary>The number of old message rows that a write may delete if it adds no messages.</summary>
     internal const int DeletedWhenIdle = 32;
+
+    /// <summary>Passing a row whose messages all stay counts for this part of the work of deleting it.</summary>
+    private const double MinPassCost = 1.0 / 16;
 
     /// <summary>The number of pages that a write returns to the file system when too many are free.</summary>
     private int VacuumPagesPerWrite => (int)((512 << 10) / _pageSize);
@@ -56,23 +60,16 @@ internal sealed partial class RetentionSweeper(
 
     private readonly ClockRegressionIndex _clockRegressions = new(connection);
     private readonly LogGapTable _gaps = new(connection);
-    private readonly TopicCompactor _compactor = new(connection, setup, subscribers);
-    private readonly PreparedSqliteStatement _oldest =
-        connection.Prepare("SELECT first, count, first_ticks FROM messages ORDER BY first LIMIT 1");
-    private readonly PreparedSqliteStatement _dropIds = connection.Prepare(
-        """
-        DELETE FROM earlier_ids
-        WHERE first IN (SELECT first FROM earlier_ids WHERE first < ? ORDER BY first LIMIT 8)
-        """);
+    private readonly MessageRowEditor _rows = new(connection, setup);
     private readonly PreparedSqliteStatement _pages = connection.Prepare("PRAGMA page_count");
     private readonly PreparedSqliteStatement _freePages = connection.Prepare("PRAGMA freelist_count");
 
     private RetentionClock? _retentionClock;
     private bool _isClockSaved;
-    private MessageBatchRow _first;
+    private MessageRow _first; // the first row of the log
     private long _missing; // empty positions after the first message
     private long _pageSize;
-    private long _wallTicks; // at the last write
+    private long _awaitsGroupsFrom = long.MaxValue; // see WriteBatch.AwaitsGroups
     private long _nonMessageBytes;
     private long _estimatedAt = -1; // PagesWritten at the last estimate
     private long _lastDeadLetterRow; // last dead-letter row included in the estimate
@@ -89,6 +86,10 @@ internal sealed partial class RetentionSweeper(
     /// </summary>
     public long OpenFrom { get; set; } = long.MaxValue;
 
+    private KeptMessages Kept => field ??= new(connection, setup, subscribers, _rows);
+
+    private TopicCompactor Compactor => field ??= new(connection, setup, _rows, Kept);
+
     /// <summary>Reloads the cached state from the file.</summary>
     /// <param name="next">The end of the log.</param>
     public void Refresh(long next)
@@ -96,11 +97,12 @@ internal sealed partial class RetentionSweeper(
         _pageSize = connection.Run("PRAGMA page_size") ?? 0;
         _missing = connection.Fact("missing");
         _gaps.Refresh();
+        Kept.Refresh(_gaps.DeletedBefore ?? 0);
         (_hasFreed, _estimatedAt, _isClockSaved) = (true, -1, false);
         ReadOldest();
-        _copies.RemoveEmpty(0, _first.First); // earlier builds did not update the table
+        _copies.RemoveBefore(_first.First); // earlier builds did not update the table
         _retentionClock ??= RetentionClock.Read(connection.BlobFact("ages"), next);
-        _compactor.Refresh(next);
+        Compactor.Refresh(next);
         _needed = new LogTailTracker(setup.Recent, setup.RecentBytes);
         _announceable = new LogTailTracker(setup.Ids / 2, long.MaxValue);
         var groups = new Stack<(long First, long Count, long Bytes)>();
@@ -136,14 +138,19 @@ internal sealed partial class RetentionSweeper(
     }
 
     /// <summary>Returns the store's state. The size excludes the WAL.</summary>
-    public StoreExtentAndSize State(long next) => _gaps.Correct(
-        new StoreExtentAndSize(
-            _first.Count > 0 ? _first.First : next, _copies.OldestTicks(_first.FirstTicks),
-            (_pages.Number() ?? 0) * _pageSize)
-        {
-            Missing = _missing, HasMoreToDelete = HasMore, Newest = _announceable.State,
-        },
-        next);
+    public StoreExtentAndSize State(long next)
+    {
+        var (oldestTicks, kept) = (_copies.OldestTicks(_first.FirstTicks), Kept.Oldest);
+        if (kept is { } row) oldestTicks = Math.Min(oldestTicks, Math.Max(1, row.FirstTicks - Kept.PriorAgeOf(row)));
+        return _gaps.Correct(
+            new StoreExtentAndSize(
+                _first.Count > 0 ? _first.First : next, oldestTicks, (_pages.Number() ?? 0) * _pageSize)
+            {
+                Missing = _missing, HasMoreToDelete = HasMore, Newest = _announceable.State,
+                Kept = (kept?.First ?? 0, Kept.Count),
+            },
+            next);
+    }
 
     /// <summary>
     /// Records the log positions, if any, that are skipped between the stored messages and the new ones.
@@ -160,7 +167,7 @@ internal sealed partial class RetentionSweeper(
     }
 
     /// <summary>Counts new messages against the retention limits of their topics.</summary>
-    public void OnAdding(IReadOnlyList<FloodMessage> messages) => _compactor.Add(messages);
+    public void OnAdding(IReadOnlyList<FloodMessage> messages) => Compactor.Add(messages);
 
     /// <summary>
     /// The recorded end of the log. It is beyond the last stored message if the log ends with messages of topics that
@@ -182,10 +189,12 @@ internal sealed partial class RetentionSweeper(
     }
 
     /// <summary>Advances the clocks. Call before the batch's messages are added.</summary>
-    public void BeginWrite(WriteBatch writeBatch)
+    public void BeginWrite(WriteBatch writeBatch, long next)
     {
-        (_wallTicks, _offsetsCoverEnd) = (writeBatch.At.WallTicks, writeBatch.OffsetsCoverEnd);
+        _offsetsCoverEnd = writeBatch.OffsetsCoverEnd;
+        _awaitsGroupsFrom = writeBatch.AwaitsGroups ? Math.Min(_awaitsGroupsFrom, next) : long.MaxValue;
         _retentionClock!.Advance(writeBatch.At);
+        Kept.BeginWrite(writeBatch);
     }
 
     /// <summary>Performs a bounded amount of deletion, compaction and vacuuming.</summary>
@@ -197,8 +206,8 @@ internal sealed partial class RetentionSweeper(
         _retentionClock!.Record(next, setup.KeepFor);
         ReadOldest();
         var max = written > 0 ? written + DeletedPerWrite : DeletedWhenIdle;
-        HasMore = !DeleteOld(next, max) || !DeleteOldCopies(next, max);
-        if (_compactor.IsEnabled) Compact(at, next, max);
+        HasMore = !DeleteOld(next, max, includesCopies: true);
+        if (Compactor.IsEnabled) Compact(at, next, max);
         Shrink(written > 0 ? VacuumPagesPerWrite : VacuumPagesWhenIdle);
         if (_isClockSaved && !_retentionClock.IsDirty) return;
         connection.SetFact("ages").Set(2, _retentionClock.Write()).Run();
@@ -206,96 +215,97 @@ internal sealed partial class RetentionSweeper(
     }
 
     /// <summary>True if <see cref="FreeSpace"/> would free space.</summary>
-    public bool CanFreeSpace => _freePages.Number() > VacuumPagesPerWrite || (_first.Count > 0 && IsEligible(_first));
+    public bool CanFreeSpace => _freePages.Number() > VacuumPagesPerWrite || IsFirstEligible() || Kept.NeedsReview
+        || (Kept.MayEvict && MustEvict());
 
     /// <summary>
     /// Deletes a few message rows that are past retention, and returns free pages to the file system.
     /// </summary>
     public void FreeSpace(long next)
     {
-        DeleteOld(next, _compactor.IsEnabled ? DeletedWhenIdle : DeletedPerWrite);
+        DeleteOld(next, Compactor.IsEnabled ? DeletedWhenIdle : DeletedPerWrite, includesCopies: false);
         Vacuum(VacuumPagesPerWrite);
     }
 
     private bool HasMore { get; set; }
 
-    private bool HasRoomForCopies => subscribers.Postponed.Bytes < PostponedCopies.MaxBytes(setup.KeepBytes);
-
     private void Compact(MonotonicAndWallTime at, long next, int max)
     {
-        _compactor.UpdateWatermarks(at, next, _retentionClock!);
+        Compactor.UpdateWatermarks(at, next, _retentionClock!);
         var oldest = _first.First;
         _gaps.Begin(oldest);
-        var gone = _compactor.Run(Math.Min(_needed.From, OpenFrom), next, max * MessageGroupWriter.MaxCount);
-        HasMore |= _compactor.HasMore || !CompactCopies(next, max, gone);
+        var gone = Compactor.Run(Math.Min(_needed.From, OpenFrom), next, max * MessageGroupWriter.MaxCount);
+        HasMore |= Compactor.HasMore || !CompactCopies(next, max, gone);
         if (gone.Count == 0) return;
         foreach (var (first, count) in gone)
         {
             _announceable.Remove(first, count);
             _copies.RemoveEmpty(first, first + 1);
         }
-        _dropIds.Set(1, next - setup.Recent - setup.Ids - MessageGroupWriter.MaxCount).Run();
+        _rows.DropOldIds(next);
         ReadOldest();
         SaveMissing(_missing + gone.Sum(group => group.Gone) - (_first.First - oldest));
         _hasFreed = true;
     }
 
     /// <summary>
-    /// Returns true if the oldest row of messages may be deleted, because it is past the retention time or the store
-    /// exceeds its size limit. Messages that are loaded at startup are never deleted.
+    /// Returns true if the first row of the log is past the retention time, or must make room. The log keeps an eighth
+    /// of <c>keep-bytes</c> beside the kept messages, and the messages that are loaded at startup.
     /// </summary>
-    private bool IsEligible(in MessageBatchRow group)
+    private bool IsFirstEligible() => _first.Count > 0 && _first.End <= _needed.From && !IsAwaitingGroups()
+        && (_first.End <= _retentionClock!.OlderThan(setup.KeepFor)
+            || MeasureMessages() > Math.Max(setup.KeepBytes, Kept.Bytes + (setup.KeepBytes / 8)));
+
+    /// <summary>Whether the first row may belong to a group without an offset. The wait is bounded in size.</summary>
+    private bool IsAwaitingGroups() => _first.End > _awaitsGroupsFrom && MeasureMessages() / 2 <= setup.KeepBytes;
+
+    /// <summary>Whether the store is too large, although the log has given up all that it can.</summary>
+    private bool MustEvict() => MeasureMessages() > setup.KeepBytes && !IsFirstEligible() && !IsAwaitingGroups();
+
+    /// <summary>Deletes what retention allows, within a work budget. Returns false if that ran out first.</summary>
+    private bool DeleteOld(long next, int max, bool includesCopies)
     {
-        if (group.End > _needed.From) return false;
-        var isTooOld = group.End <= _retentionClock!.OlderThan(setup.KeepFor)
-            && (group.End <= _retentionClock.OlderThan(setup.KeepUnhandled)
-                || !subscribers.AreWaitedFor(group.First, group.End, HasRoomForCopies));
-        return isTooOld || IsTooLarge();
+        var (before, budget) = ((_first.First, Kept.Count), (long)max * MessageTable.GroupBytes);
+        var isReviewed = Kept.Review(next, budget);
+        var isDone = PassOld(next, max) && (!includesCopies || DeleteOldCopies(next, max)) && isReviewed
+            && Kept.Expire(next, budget, _retentionClock!) && Kept.Evict(next, budget, MustEvict);
+        Kept.Save();
+        if (before == (_first.First, Kept.Count)) return isDone;
+        var oldest = (Kept.Oldest ?? _first).First;
+        _retentionClock!.TrimBefore(oldest);
+        _clockRegressions.DeleteUpTo(Math.Max(0, oldest - 1));
+        _hasFreed = true;
+        return isDone;
     }
 
-    /// <summary>
-    /// Deletes the oldest message rows that are past retention, within a work budget. Returns false if the budget ran
-    /// out first.
-    /// </summary>
-    private bool DeleteOld(long next, int max)
+    /// <summary>Moves the start of the log past the eligible rows. Returns false if the budget ran out first.</summary>
+    private bool PassOld(long next, int max)
     {
         // Topic compaction splits groups into many small rows. Extend the budget by the number of rows that it last
         // created, so that deletion keeps up.
-        for (var budget = (max * MessageGroupWriter.MaxCount) + (_compactor.RowsCreated * TopicCompactor.MinRowCost);
-            _first.Count > 0 && IsEligible(_first);)
+        double budget = (max * MessageGroupWriter.MaxCount) + (Compactor.RowsCreated * TopicCompactor.MinRowCost);
+        while (IsFirstEligible())
         {
             if (budget <= 0) return false;
-            budget -= _compactor.IsEnabled
-                ? Math.Max((int)_first.Count, TopicCompactor.MinRowCost) : MessageGroupWriter.MaxCount;
-            DeleteFirst(next);
+            var (row, keptBefore) = (_first, Kept.Bytes);
+            PassFirst(next);
+            // Count a row by what it has freed, so that the file does not grow while the start passes a backlog.
+            var share = Math.Max(MinPassCost, 1 - ((double)(Kept.Bytes - keptBefore) / row.Bytes));
+            budget -= share
+                * (Compactor.IsEnabled ? Math.Max(row.Count, TopicCompactor.MinRowCost) : MessageGroupWriter.MaxCount);
         }
         return true;
     }
 
-    private void DeleteFirst(long next)
+    private void PassFirst(long next)
     {
-        Delete(_first, next);
         var end = _first.End;
-        _retentionClock!.TrimBefore(end);
-        _clockRegressions.DeleteUpTo(_first.First);
-        ReadOldest();
-        // A gap that followed the deleted group is now before the start of the log, so it no longer counts as missing.
-        if (_missing > 0 && _first.First > end) SaveMissing(Math.Max(0, _missing - (_first.First - end)));
+        if (Kept.Take(_first, next) > 0) _gaps.Begin(_first.First);
         _gaps.OnDeleted(end);
-    }
-
-    private void Delete(in MessageBatchRow group, long next)
-    {
-        var neededIds = next - setup.Recent - setup.Ids;
-        if (setup.Ids > 0 && group.End > neededIds)
-            connection.Cached("INSERT OR REPLACE INTO earlier_ids SELECT first, ids FROM messages WHERE first = ?")
-                .Set(1, group.First).Run();
-        _dropIds.Set(1, neededIds - MessageGroupWriter.MaxCount).Run();
-        subscribers.OnDeleting(
-            group.First, group.End, HasRoomForCopies, PostponedCopies.MaxBytes(setup.KeepBytes), _wallTicks);
-        connection.Cached("DELETE FROM messages WHERE first = ?").Set(1, group.First).Run();
-        _copies.RemoveEmpty(group.First, group.End);
-        _hasFreed = true;
+        ReadOldest();
+        _copies.RemoveBefore(end);
+        // A gap that followed the row is now before the start of the log, so it no longer counts as missing.
+        if (_missing > 0 && _first.First > end) SaveMissing(Math.Max(0, _missing - (_first.First - end)));
     }
 
     /// <summary>
@@ -319,11 +329,12 @@ internal sealed partial class RetentionSweeper(
 
     private void SaveMissing(long count) => connection.SetFact("missing").Set(2, _missing = count).Run();
 
-    private bool IsTooLarge()
+    /// <summary>Estimates the size of all messages. Below <c>keep-bytes</c>, the result is an upper bound.</summary>
+    private long MeasureMessages()
     {
-        if (setup.KeepBytes == long.MaxValue) return false;
+        if (setup.KeepBytes == long.MaxValue) return 0;
         var used = ((_pages.Number() ?? 0) - (_freePages.Number() ?? 0)) * _pageSize;
-        if (used <= setup.KeepBytes) return false;
+        if (used <= setup.KeepBytes) return used;
         // Estimating the size of the non-message tables costs about as much as writing them. Repeat the estimate only
         // after that many bytes have been written.
         if (_estimatedAt < 0 || (connection.PagesWritten - _estimatedAt) * _pageSize > _nonMessageBytes)
@@ -333,7 +344,7 @@ internal sealed partial class RetentionSweeper(
             (_estimatedAt, _lastDeadLetterRow) = (connection.PagesWritten, 0);
         }
         AddDeadLetterBytes();
-        return used - _nonMessageBytes - subscribers.Postponed.Bytes > setup.KeepBytes;
+        return used - _nonMessageBytes - subscribers.Postponed.Bytes;
     }
 
     /// <summary>
@@ -347,20 +358,5 @@ internal sealed partial class RetentionSweeper(
         (_nonMessageBytes, _lastDeadLetterRow) = (_nonMessageBytes + row.Number(0), row.Number(1));
     }
 
-    private void ReadOldest()
-    {
-        _first = default;
-        if (!_oldest.Step()) return;
-        _first = new MessageBatchRow(_oldest.Number(0), _oldest.Number(1), _oldest.Number(2));
-        _oldest.Reset();
-    }
-
-    /// <summary>A row of the <c>messages</c> table, which holds a group of consecutive messages.</summary>
-    /// <param name="First">The position of the first message.</param>
-    /// <param name="Count">The number of messages.</param>
-    /// <param name="FirstTicks">When the first message was received, in UTC ticks.</param>
-    private readonly record struct MessageBatchRow(long First, long Count, long FirstTicks)
-    {
-        public long End => First + Count;
-    }
+    private void ReadOldest() => _first = _rows.FirstIn(Kept.End, long.MaxValue) ?? default;
 }

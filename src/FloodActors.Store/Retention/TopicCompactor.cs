@@ -1,3 +1,4 @@
+using FloodActors.Retention;
 using FloodActors.Storage;
 using FloodActors.Wire;
 
@@ -9,11 +10,11 @@ namespace FloodActors.Store;
 /// positions. Each message is judged by its own topic only.
 /// </summary>
 /// <remarks>
-/// A message that a durable subscription has not handled is retained, and then falls under the store's general
+/// A message that a subscription or a group still needs is retained, and then falls under the store's general
 /// retention. The resulting gaps do not count as loss; see <see cref="LogGapTable"/>.
 /// </remarks>
 internal sealed class TopicCompactor(
-    SqliteStoreConnection connection, StoreOpenOptions setup, SubscriberTables subscribers)
+    SqliteStoreConnection connection, StoreOpenOptions setup, MessageRowEditor rows, KeptMessages kept)
 {
     /// <summary>The maximum number of rows examined by one write.</summary>
     private const int MaxRowsPerWrite = 4096;
@@ -24,20 +25,13 @@ internal sealed class TopicCompactor(
     /// </summary>
     internal const int MinRowCost = 32;
 
-    /// <summary>The per-row overhead in bytes.</summary>
-    internal const int RowBytes = 150;
-
     private readonly TopicRetentionWatermarks _watermarks = new(connection, setup.Topics);
     // For each retention limit, the log position up to which expired messages have been removed.
     private readonly long[] _done = new long[setup.Topics.Limits.Count];
     private readonly long[] _doneBefore = new long[setup.Topics.Limits.Count]; // progress before the last write
     private int _firstLimit; // the limit that is processed first
-    private readonly MessageGroupWriter _group = new();
     private readonly PreparedSqliteStatement _next = connection.Prepare(
         "SELECT first, count, topics FROM messages WHERE first >= ? ORDER BY first LIMIT 1");
-    private readonly PreparedSqliteStatement _content = connection.Prepare(MessageRowWriter.ReadQuery);
-    private readonly PreparedSqliteStatement _delete = connection.Prepare("DELETE FROM messages WHERE first = ?");
-    private readonly MessageRowWriter _rows = new(connection);
 
     /// <summary>True if the last compaction step used up its work budget, so expired messages may remain.</summary>
     public bool HasMore { get; private set; }
@@ -81,6 +75,7 @@ internal sealed class TopicCompactor(
         for (var limit = 0; limit < _done.Length; limit++)
         {
             var i = (turn + limit) % _done.Length;
+            _done[i] = Math.Max(_done[i], kept.End);
             for (var end = Math.Min(_watermarks.EndOf(i), before); _done[i] < end
                 && _next.Set(1, _done[i]).Step(); examined++)
             {
@@ -111,30 +106,12 @@ internal sealed class TopicCompactor(
     /// <param name="ageTicks">The age of a copied row, which is older than its position suggests.</param>
     public long CompactGroup(long first, long end, long next, long ageTicks = 0)
     {
-        if (MessagesFrom(first) is not { } messages || messages.Count != end - first) return 0;
-        var isExpired = messages.ConvertAll(message => IsExpired(message, ageTicks));
-        if (!isExpired.Contains(true) || !SavesSpace(messages, isExpired)) return 0;
-        _delete.Set(1, first).Run();
-        var isBehind = connection.Cached("SELECT 1 FROM subscribers WHERE position < ? LIMIT 1")
-            .Set(1, end).Number() is not null;
-        var removed = new List<FloodMessage>();
-        for (var (from, to) = (0, 0); from < messages.Count; from = to)
-        {
-            // Find the next run of messages that are all expired or all retained. If a subscription is behind, also
-            // split expired runs by topic, because it may still need only one of the topics.
-            while (to < messages.Count && isExpired[to] == isExpired[from]
-                && (!isBehind || !isExpired[to] || messages[to].Topic == messages[from].Topic)) to++;
-            var run = messages[from..to];
-            if (!isExpired[from] || isBehind) Write(run);
-            // Keep an expired run if a subscription still needs it. AreWaitedFor queries the table, which is why the
-            // run was written above and is deleted again below.
-            if (!isExpired[from] || (isBehind && subscribers.AreWaitedFor(run[0].Position, run[^1].Position + 1)))
-                continue;
-            if (isBehind) _delete.Set(1, run[0].Position).Run();
-            removed.AddRange(run);
-        }
-        if (removed.Count > 0 && end > next - setup.Recent - setup.Ids) KeepIds(removed);
-        return removed.Count;
+        if (rows.Read(first) is not { } messages || messages.Count != end - first) return 0;
+        var rule = kept.RuleBefore(end);
+        var stays = messages.ConvertAll(one => !IsExpired(one, ageTicks) || rule.NeedOf(one) != MessageNeed.None);
+        if (!stays.Contains(false) || !SavesSpace(messages, stays)) return 0;
+        RowsCreated += rows.Split(messages, stays, next);
+        return stays.Count(one => !one);
     }
 
     private bool IsExpired(FloodMessage message, long ageTicks)
@@ -146,56 +123,14 @@ internal sealed class TopicCompactor(
     }
 
     /// <summary>Returns false if the additional rows would use more space than compaction frees.</summary>
-    private static bool SavesSpace(List<FloodMessage> messages, List<bool> isExpired)
+    private static bool SavesSpace(List<FloodMessage> messages, List<bool> stays)
     {
-        var (freedBytes, rows) = (0L, 0);
+        var (freedBytes, runs) = (0L, 0);
         for (var i = 0; i < messages.Count; i++)
         {
-            if (isExpired[i]) freedBytes += TopicRetentionWatermarks.SizeOf(messages[i]);
-            else if (i == 0 || isExpired[i - 1]) rows++;
+            if (!stays[i]) freedBytes += TopicRetentionWatermarks.SizeOf(messages[i]);
+            else if (i == 0 || !stays[i - 1]) runs++;
         }
-        return freedBytes > (rows - 1) * RowBytes;
-    }
-
-    private void Write(List<FloodMessage> run)
-    {
-        _group.Begin(run[0].Position);
-        foreach (var message in run) _group.Add(message);
-        _rows.Insert(_group);
-        RowsCreated++;
-    }
-
-    /// <summary>Keeps the ids of the removed messages for deduplication.</summary>
-    private void KeepIds(List<FloodMessage> removed)
-    {
-        var ids = new byte[removed.Count * LinkRecord.AnnouncementSize];
-        for (var i = 0; i < removed.Count; i++)
-            LinkRecord.WriteAnnouncement(removed[i], ids.AsSpan(i * LinkRecord.AnnouncementSize));
-        connection.Cached("INSERT OR REPLACE INTO earlier_ids VALUES (?, ?)").Set(1, removed[0].Position)
-            .Set(2, ids).Run();
-    }
-
-    /// <summary>
-    /// Reads the messages of a group. Returns null if the group is corrupt; reporting that is left to the store's
-    /// readers.
-    /// </summary>
-    private List<FloodMessage>? MessagesFrom(long first)
-    {
-        var messages = new List<FloodMessage>();
-        try
-        {
-            if (!_content.Set(1, first).Step()) return null;
-            var reader = new MessageGroupReader(first, _content.Bytes(0), _content.Bytes(1), null, _content.Bytes(2));
-            while (reader.Next()) messages.Add(reader.ToMessage(decoder: null));
-            return messages;
-        }
-        catch (StoreIOException)
-        {
-            return null;
-        }
-        finally
-        {
-            _content.Reset();
-        }
+        return freedBytes > (runs - 1) * MessageRowEditor.RowBytes;
     }
 }

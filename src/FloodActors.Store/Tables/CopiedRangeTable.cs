@@ -50,6 +50,13 @@ internal sealed class CopiedRangeTable(SqliteStoreConnection connection)
             """).Set(1, from).Set(2, before).Run();
     }
 
+    /// <summary>Removes what lies before the start of the log from the entries.</summary>
+    public void RemoveBefore(long start)
+    {
+        connection.Cached("DELETE FROM copied_ranges WHERE first < ?1 AND end <= ?1").Set(1, start).Run();
+        connection.Cached("UPDATE copied_ranges SET first = ?1 WHERE first < ?1").Set(1, start).Run();
+    }
+
     /// <summary>Returns the first entry in the log that was published before an uptime.</summary>
     public CopiedRange? FirstPublishedBefore(long uptimeTicks, long before) =>
         connection.Cached("SELECT min(published) FROM copied_ranges").Number() < uptimeTicks

@@ -8,10 +8,10 @@ namespace FloodActors.Store;
 /// were failing.
 /// </summary>
 /// <remarks>
-/// Until a rule first creates a gap, every gap is a loss and nothing is recorded. From then on, <c>facts</c> holds
-/// <c>deleted_before</c>, below which everything is lost; <c>lost:POSITION</c>, the number of lost messages in the gap
-/// that ends at that position; and <c>log_end</c>, if the log ends with unstored messages. Earlier builds recorded
-/// nothing, so their losses appear to be caused by a rule.
+/// Until retention first leaves a gap, every gap is a loss and nothing is recorded. From then on, <c>facts</c> holds
+/// <c>deleted_before</c>, below which all but the <see cref="KeptMessages"/> are lost; <c>lost:POSITION</c>, the number
+/// of lost messages in the gap that ends at that position; and <c>log_end</c>, if the log ends with unstored messages.
+/// Earlier builds recorded nothing, so their losses appear to be caused by a rule.
 /// </remarks>
 internal sealed class LogGapTable(SqliteStoreConnection connection)
 {
@@ -30,6 +30,12 @@ internal sealed class LogGapTable(SqliteStoreConnection connection)
     /// </summary>
     public long End { get; private set; }
 
+    /// <summary>The start of the log; null if that is simply the first row.</summary>
+    public long? DeletedBefore => _before;
+
+    /// <summary>The positions before the start of the log whose gaps <see cref="LostIn"/> does not count.</summary>
+    public (long From, long Before) Excused { get; set; }
+
     /// <summary>Reloads the cached state from the file.</summary>
     public void Refresh()
     {
@@ -42,7 +48,8 @@ internal sealed class LogGapTable(SqliteStoreConnection connection)
     public long LostIn(long from, long to)
     {
         if (_before is not { } before) return to - from;
-        var lost = Math.Max(0, Math.Min(to, before) - from);
+        var lost = Math.Max(0, Math.Min(to, before) - from)
+            - Math.Max(0, Math.Min(Math.Min(to, before), Excused.Before) - Math.Max(from, Excused.From));
         return Math.Min(to - from, _hasLosses ? lost + SumIn(from, to) : lost);
     }
 

@@ -145,6 +145,7 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
         var runs = new List<(long First, int Index)>();
         var (begin, next, isFollowed) = (-1L, from, false);
         _gaps.Refresh();
+        _gaps.Excused = from < _gaps.DeletedBefore ? ExcusedFor(query) : default;
         var (budget, search) = ((long)query.MaxBytes, (long)MaxScanBytes);
         _groups.Set(1, from);
         while (budget > 0 && search > 0 && _groups.Step())
@@ -152,7 +153,12 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
             var (first, count) = (_groups.Number(0), _groups.Number(1));
             if (first + count <= from) continue;
             // End the page where messages were lost, so that the next read starts there and reports the loss.
-            if (begin >= 0 && first != next && _gaps.LostIn(next, first) > 0) break;
+            if (begin >= 0 && first != next && _gaps.LostIn(next, first) > 0)
+            {
+                // A subscription learns of all gaps before its next message at once.
+                if (query.Subscription is null || messages.Count > 0 || first >= query.Before) break;
+                begin = first;
+            }
             isFollowed = Math.Max(first, from) >= query.Before;
             if (isFollowed)
             {
@@ -199,6 +205,18 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
         if (begin < 0 && !isFollowed && from < _gaps.End) (next, isFollowed) = (Math.Min(next, _gaps.End), true);
         if (begin < 0) begin = isFollowed ? from + _gaps.LostIn(from, next) : next;
         return new LogRangePage(begin, next) { Messages = messages, Announcements = encodedIds.ToArray(), Runs = runs };
+    }
+
+    /// <summary>Returns the part of the kept messages whose gaps are no loss for a query.</summary>
+    private (long From, long Before) ExcusedFor(LogRangeQuery query)
+    {
+        var oldest = connection.Cached("SELECT min(first) FROM messages").Number() ?? long.MaxValue;
+        if (query.Subscription is not var (name, topic))
+            return query.LossesFrom is { } from ? (0, from) : (oldest, long.MaxValue);
+        // Retention has kept a subscription's messages only from the offset that it knew.
+        var offset = connection.Cached("SELECT position FROM subscribers WHERE name = ? AND topic = ?").Set(1, name)
+            .Set(2, topic ?? "").Number() ?? long.MaxValue;
+        return (Math.Max(Math.Max(oldest, offset), connection.Fact(SubscriberTables.MissedBeforeFact)), long.MaxValue);
     }
 
     /// <summary>

@@ -4,10 +4,13 @@ using FloodActors.Subscriptions;
 namespace FloodActors.Store;
 
 /// <summary>
-/// Stores the offsets and missed-message counts of durable subscriptions, and protects their messages from retention.
+/// Stores the offsets of durable subscriptions and groups, and counts the messages that retention has cost them.
 /// </summary>
 internal sealed class SubscriberTables(SqliteStoreConnection connection)
 {
+    /// <summary>The position from which retention has deleted no message that an offset awaited.</summary>
+    public const string MissedBeforeFact = "missed_before";
+
     private const string NoRoomForCopy = "Retention deleted this message from the log while it waited behind a "
         + "postponed one, and the space for copies was full. Retry it, unless the handler has received it from memory.";
 
@@ -17,8 +20,8 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     private readonly PreparedSqliteStatement _offsetOf =
         connection.Prepare("SELECT position FROM subscribers WHERE name = ? AND topic = ?");
     private readonly List<SubscriptionMissedMessageCount> _missed = [];
+    private readonly List<(long From, long Before)> _passed = [];
     private bool _mayHaveMissed = true;
-    private (long First, string Name, string Topic, long Last) _waiting = (-1, "", "", -1); // last match
 
     public PostponedTable Postponed { get; } = new(connection);
 
@@ -43,33 +46,34 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         };
     }
 
-    /// <summary>
-    /// Returns true if a durable subscription has not yet handled a message in the stored row that covers positions
-    /// <c>first</c> to <c>end</c> (exclusive). With <c>mayCopy</c>, ignores those that would get copies instead.
-    /// </summary>
-    public bool AreWaitedFor(long first, long end, bool mayCopy = false)
+    /// <summary>Returns the offsets before a position.</summary>
+    public List<SubscriptionOffset> ReadOffsets(long before)
     {
-        // First check the subscription that still needed this row of messages last time, because it usually still does.
-        if (_waiting.First == first && !(mayCopy && GetsCopies(_waiting.Name, _waiting.Topic))
-            && _offsetOf.Set(1, _waiting.Name).Set(2, _waiting.Topic).Number() <= _waiting.Last) return true;
-        _waiting = default;
-        foreach (var (name, topic, _, last) in WaitingFor(first, end))
-        {
-            if (mayCopy && GetsCopies(name, topic)) continue;
-            _waiting = (first, name, topic, last);
-            return true;
-        }
-        return false;
+        var offsets = new List<SubscriptionOffset>();
+        for (_behind.Set(1, before); _behind.Step();)
+            offsets.Add(new(
+                _behind.Text(0), DeadLetterTable.TopicIn(_behind, 1), _behind.Number(2), _behind.Number(3), 0));
+        return offsets;
+    }
+
+    /// <summary>Returns the ranges before the start of the log that offsets have passed since the last call.</summary>
+    public (long From, long Before)[] DrainPassed()
+    {
+        (long, long)[] passed = [.. _passed];
+        _passed.Clear();
+        return passed;
     }
 
     /// <summary>
-    /// Called before retention deletes a row of messages. Counts each message as missed by the durable subscriptions
-    /// that have not handled it and have no copy of it. A subscription that waits for a postponed message gets copies
-    /// if <paramref name="mayCopy"/> is set, and otherwise dead letters up to <paramref name="maxBytes"/>.
+    /// Called before retention deletes a row of unhandled messages. Counts each as missed by the readers that have not
+    /// handled it and have no copy of it. A subscription that waits for a postponed message gets copies, and then dead
+    /// letters, each up to <paramref name="maxBytes"/>.
     /// </summary>
-    public void OnDeleting(long first, long end, bool mayCopy, long maxBytes, long ticks)
+    public void OnDeleting(long first, long end, bool includesGroups, long maxBytes, long ticks)
     {
-        foreach (var (name, topic, count, _) in WaitingFor(first, end))
+        var mayCopy = Postponed.Bytes < maxBytes;
+        RaiseMissedBefore(end);
+        foreach (var (name, topic, count) in WaitingFor(first, end, includesGroups))
         {
             var from = Math.Max(first, _offsetOf.Set(1, name).Set(2, topic).Number() ?? 0);
             var hasDeadLetters = false;
@@ -108,30 +112,31 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         _missed.Clear();
         _mayHaveMissed = connection.Run("SELECT 1 FROM missed LIMIT 1") is not null;
         Postponed.Refresh();
-        _waiting = (-1, "", "", -1);
+        _passed.Clear();
     }
 
     public void Write(WriteBatch writeBatch)
     {
         // Find the start of the log, which is where general retention last deleted messages. The first stored row can
         // be later, because topic rules leave gaps that do not count as missed messages.
-        var first = writeBatch.Subscribers.Count > 0
-            ? connection.Run(
-                """
-                SELECT min(first, ifnull((SELECT value FROM facts WHERE name = 'deleted_before'), first))
-                FROM messages ORDER BY first LIMIT 1
-                """) ?? 0
-            : 0;
-        if (_mayHaveMissed && writeBatch.Subscribers.Count > 0) ClearMissed(writeBatch.Subscribers, first);
+        var first = writeBatch.Subscribers.Count == 0 ? 0 : connection.Cached(
+            "SELECT ifnull((SELECT value FROM facts WHERE name = 'deleted_before'), (SELECT min(first) FROM messages))")
+            .Number() ?? 0;
+        if (_mayHaveMissed && writeBatch.Subscribers.Count > 0)
+            ClearMissed(writeBatch.Subscribers, connection.Fact(MissedBeforeFact) is > 0 and var end ? end : first);
         foreach (var (name, topic, position, keyChange, usedTicks) in writeBatch.Subscribers)
         {
+            if (first > 0 && _offsetOf.Set(1, name).Set(2, topic ?? "").Number() is { } old && old < first)
+                _passed.Add((old, usedTicks == 0 ? first : position));
             if (usedTicks == 0)
             {
                 connection.Cached("DELETE FROM subscribers WHERE name = ? AND topic = ?").Set(1, name)
                     .Set(2, topic ?? "").Run();
                 continue;
             }
-            if (position < first) MissUncounted(name, topic ?? "", position, first);
+            // A group's offset starts at the oldest message, and the group has lost nothing before that.
+            if (position < first && !DurableSubscriptions.IsOfGroup(name, keyChange))
+                MissUncounted(name, topic ?? "", position, first);
             connection.Cached("INSERT OR REPLACE INTO subscribers VALUES (?, ?, ?, ?, ?)").Set(1, name)
                 .Set(2, topic ?? "").Set(3, position).Set(4, keyChange).Set(5, usedTicks).Run();
         }
@@ -182,7 +187,14 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     private void MissUncounted(string name, string topic, long position, long first)
     {
         var counted = Math.Min(_offsetOf.Set(1, name).Set(2, topic).Number() ?? first, first);
-        if (position < counted) AddMissed(name, topic, counted - position);
+        if (position >= counted) return;
+        AddMissed(name, topic, counted - position);
+        RaiseMissedBefore(counted);
+    }
+
+    private void RaiseMissedBefore(long end)
+    {
+        if (end > connection.Fact(MissedBeforeFact)) connection.SetFact(MissedBeforeFact).Set(2, end).Run();
     }
 
     private void AddMissed(string name, string topic, long count, bool hasDeadLetters = false)
@@ -194,29 +206,24 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         _missed.Add(new(name, topic.Length > 0 ? topic : null, count) { HasDeadLetters = hasDeadLetters });
     }
 
-    /// <summary>
-    /// Returns the subscriptions that have not handled all their messages in a group. Each result has the number of
-    /// unhandled messages and the position of the last one.
-    /// </summary>
-    private IEnumerable<(string Name, string Topic, long Count, long Last)> WaitingFor(long first, long end)
+    /// <summary>Returns the readers that have not handled all their messages in a row, with their number.</summary>
+    private IEnumerable<(string Name, string Topic, long Count)> WaitingFor(long first, long end, bool includesGroups)
     {
-        var behind = new List<(string Name, string Topic, long Position, long KeyChange)>();
-        _behind.Set(1, end);
-        while (_behind.Step()) behind.Add((_behind.Text(0), _behind.Text(1), _behind.Number(2), _behind.Number(3)));
-        if (behind.Count == 0) return [];
-        var topics = behind.Exists(one => one.Topic.Length > 0) ? TopicsIn(first) : [];
-        return behind.Select(one =>
+        var behind = ReadOffsets(end).FindAll(one => includesGroups || !IsOfGroup(one));
+        var topics = behind.Exists(one => one.Topic is not null) ? TopicsIn(first) : [];
+        return behind.Select(one => (one.Name, one.Topic ?? "", Count: CountFor(one))).Where(one => one.Count > 0);
+
+        static bool IsOfGroup(SubscriptionOffset one) => DurableSubscriptions.IsOfGroup(one.Name, one.KeyChange);
+
+        long CountFor(SubscriptionOffset one)
         {
-            if (one.Topic.Length == 0) return (one.Name, one.Topic, end - Math.Max(first, one.Position), end - 1);
-            var positions = topics.GetValueOrDefault(one.Topic, []);
+            if (one.Topic is null) return end - Math.Max(first, one.Position);
+            IEnumerable<long> positions = topics.GetValueOrDefault(one.Topic, []);
             // A consumer group also waits for the records that repeat its postponed messages.
-            var group = ConsumerGroupKeyFormat.GroupOfOffset(one.Name);
-            if ((group != one.Name || one.KeyChange == DurableSubscriptions.GroupKeyChange)
-                && topics.TryGetValue(RelocationsOf(ConsumerGroupKeyFormat.Hash(one.Topic, group)), out var own))
-                positions = [.. positions.Concat(own).Order()];
-            var count = positions.Count(position => position >= one.Position);
-            return (one.Name, one.Topic, count, count > 0 ? positions[^1] : -1);
-        }).Where(one => one.Item3 > 0);
+            var hash = ConsumerGroupKeyFormat.Hash(one.Topic, ConsumerGroupKeyFormat.GroupOfOffset(one.Name));
+            if (IsOfGroup(one)) positions = positions.Concat(topics.GetValueOrDefault(RelocationsOf(hash), []));
+            return positions.Count(position => position >= one.Position);
+        }
     }
 
     private static string RelocationsOf(string? groupHash) => $"{ConsumerGroupKeyFormat.RelocationTopic} {groupHash}";

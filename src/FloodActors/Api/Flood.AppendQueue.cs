@@ -23,6 +23,10 @@ public sealed partial class Flood
     /// </summary>
     internal Task LinkPause => Throttle.GateOf(PublisherKind.LinkBound).WaitAsync();
 
+    /// <summary>Whether this node stores a message, and knows a group or durable subscription of it.</summary>
+    internal bool IsAwaited(string topic, byte[]? header) => Settings.StorePath.Length > 0
+        && _shared.Subscribers?.Durable.Topics.Contains(topic, header) == true && Settings.WhyNotStored(topic) is null;
+
     /// <summary>Returns the point at which a subscription starts that is requested now.</summary>
     internal SubscriptionStartPoint CreateStartPoint()
     {
@@ -155,7 +159,8 @@ public sealed partial class Flood
         var id = Settings.MessageId == MessageIdMode.Content
             ? _shared.Codec.ContentId(encoded.Kind, body.Span, header)
             : default;
-        return new(subject, new AppendRequest(encoded.Kind, body, id, null) { Header = header, Until = options.Until });
+        var until = options.Until is { IsInMemory: true } ? null : options.Until;
+        return new(subject, new AppendRequest(encoded.Kind, body, id, null) { Header = header, Until = until });
     }
 
     private PreparedAppend Prepare(FloodPayload payload, AppendOptions options)

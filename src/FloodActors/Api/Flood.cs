@@ -256,6 +256,9 @@ public sealed partial class Flood : IExtension
         }
     }
 
+    /// <summary>Returns the identity of this run of the node.</summary>
+    internal Task<Origin> GetOriginAsync() => Invoke(node => node.State.Self);
+
     internal Task<T> Invoke<T>(Func<Node, T> query) => Ask<T>(answer => new FloodCommand.Read<T>(query, answer));
 
     /// <summary>Calls the node on its actor's thread, and waits until the node completes the call.</summary>

@@ -24,7 +24,8 @@ public sealed class FloodDurabilityException : Exception
 
     internal static void ThrowIfNotReached(Appended result, DurabilityLevel? requested, string topic)
     {
-        if (requested is not { } required || (result.IsOnDisk && result.PeerDisks >= required.Peers)) return;
+        if (requested is not { IsInMemory: false } required
+            || (result.IsOnDisk && result.PeerDisks >= required.Peers)) return;
         var shortfall = result.IsOnDisk
             ? $"{result.PeerDisks} of the {required.Peers} required peers stored it. Check that enough peers with a "
                 + "store are connected, and that they store the topic"

@@ -12,7 +12,7 @@ public static class FloodGroupAdministrationExtensions
     /// cancelled. The pause is stored and replicated, and the call works on any node of the flood.
     /// </summary>
     /// <remarks>
-    /// Publishing continues, and the stores keep the backlog for up to <c>flood.store.keep-unhandled</c>. Pausing a
+    /// Publishing continues until the backlog fills the topic's share of <c>flood.store.keep-bytes</c>. Pausing a
     /// paused group replaces the end of its pause.
     /// </remarks>
     /// <param name="flood">The flood.</param>
@@ -72,7 +72,8 @@ public static class FloodGroupAdministrationExtensions
     /// </summary>
     /// <remarks>
     /// A member that joins later creates the group again, and skips the messages that the group had finished. To handle
-    /// a topic from its start, use another name.
+    /// a topic from its start, use another name. Deleting the group of a job also discards its waiting jobs, except
+    /// those that are not due yet. The next job creates the group again.
     /// </remarks>
     /// <param name="flood">The flood.</param>
     /// <param name="topic">The topic that the group consumes.</param>
@@ -91,7 +92,8 @@ public static class FloodGroupAdministrationExtensions
         var administration = flood.Services.Administration(topic, group);
         var members = await CancellableWait.Run(administration.FindMembersAsync, cancellation).ConfigureAwait(false);
         return members.Count == 0
-            ? await CancellableWait.Run(administration.DeleteAsync, cancellation).ConfigureAwait(false)
+            ? await CancellableWait.Run(() => flood.Services.DeleteGroupAsync(topic, group), cancellation)
+                .ConfigureAwait(false)
             : throw new InvalidOperationException(
                 $"The group '{group}' cannot be deleted while it has members. Stop its consumers on "
                 + $"{string.Join(", ", members)} first.");

@@ -22,7 +22,7 @@ internal sealed class FloodServices(Flood flood)
 
     public ConsumerGroupRetentionGuard Retention { get; } = new(flood);
 
-    public GroupCatalog Catalog { get; } = new(flood);
+    public GroupLedger Ledger { get; } = new(flood);
 
     public GroupRegistry Members { get; } = new();
 
@@ -48,10 +48,18 @@ internal sealed class FloodServices(Flood flood)
         Schedule.StartSchedulerOnFirstUse();
     }
 
+    /// <summary>Lets nodes without a store ask this node about jobs, and have it delete their groups.</summary>
+    public void AnswerAboutJobs() => JobResponders.Start(flood);
+
+    /// <summary>Deletes a group. A node without a store has no jobs to end, so it asks a node that has them.</summary>
+    public Task<bool> DeleteGroupAsync(string topic, string group) =>
+        flood.Settings.StorePath.Length == 0 && JobTopics.Of(group) == topic
+            ? JobGroupDeletion.ForwardAsync(flood, group) : Administration(topic, group).DeleteAsync();
+
     /// <summary>Lets operators see the jobs of a group whose member has started on this node.</summary>
     public void OnConsumerStarted()
     {
-        JobResponders.Start(flood);
+        AnswerAboutJobs();
         RecurringJobGauges.Register();
     }
 

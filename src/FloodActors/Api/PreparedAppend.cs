@@ -12,4 +12,6 @@ internal readonly record struct PreparedAppend(
     /// leases must not wait for the application's bursts.
     /// </summary>
     public bool IsPaced => !Request.HasKey && !ReservedTopics.Has(Request.Header);
+
+    public PreparedAppend Until(DurabilityLevel level) => this with { Request = Request with { Until = level } };
 }

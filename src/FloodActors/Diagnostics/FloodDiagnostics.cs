@@ -182,6 +182,9 @@ internal static class FloodDiagnostics
                 "Scheduled messages that no other store has, although other stores exist.",
                 schedule => schedule.Unreplicated),
             Meter.CreateObservableGauge(
+                "flood.store.backlog_usage", () => Nodes.Keys.SelectMany(node => node.Backlogs()), "{share}",
+                "Share of a topic's room in the store that its largest backlog uses; at 1, it refuses messages."),
+            Meter.CreateObservableGauge(
                 "flood.tls.remaining", () => Each(node => node.Certificate(tls => (long)tls.Remaining.TotalSeconds)),
                 "s", "Time until the node's TLS certificate, or an authority above it, expires."),
             Meter.CreateObservableGauge(

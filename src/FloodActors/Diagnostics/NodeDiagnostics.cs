@@ -5,6 +5,7 @@ using Akka.Event;
 using FloodActors.Actors;
 using FloodActors.Nodes;
 using FloodActors.Remoting.Sockets;
+using FloodActors.Retention;
 
 namespace FloodActors.Diagnostics;
 
@@ -49,6 +50,7 @@ internal sealed class NodeDiagnostics(
     private readonly ConcurrentDictionary<(string? Topic, Type Type), bool> _loggedMismatches = new();
     private NodeGauges? _gauges;
     private ScheduleGauges? _schedule;
+    private TopicBacklog[] _backlogs = [];
     private long _nextScheduleSampleAt = long.MinValue;
     private long _mismatched;
     private long _baggageDropped;
@@ -90,6 +92,7 @@ internal sealed class NodeDiagnostics(
         if (node.At.Now < _nextScheduleSampleAt) return;
         _nextScheduleSampleAt = node.At.Now + ScheduleSampleMs;
         Volatile.Write(ref _schedule, node.ScheduleMonitor.Measure());
+        Volatile.Write(ref _backlogs, [.. state.Backlogs.All]);
     }
 
     /// <summary>Takes the first sample of the gauges if necessary, and returns the peer tags in use.</summary>
@@ -221,6 +224,10 @@ internal sealed class NodeDiagnostics(
 
     public IEnumerable<Measurement<double>> Schedule(Func<ScheduleGauges, double> read) =>
         Volatile.Read(ref _schedule) is { } schedule ? [new Measurement<double>(read(schedule), _tags)] : [];
+
+    public IEnumerable<Measurement<double>> Backlogs() => Volatile.Read(ref _backlogs).Select(backlog =>
+        new Measurement<double>(
+            backlog.Usage, [.. _tags, new("flood.group", backlog.Group), new("flood.topic", backlog.Topic)]));
 
     /// <summary>
     /// Reads a gauge for each of the most delayed durable subscriptions, as selected by <see cref="SubscriberGauges"/>.

@@ -1,4 +1,5 @@
 using FloodActors.Groups;
+using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
 using FloodActors.Storage;
 
@@ -108,21 +109,12 @@ internal sealed class JobLogSearcher(Flood flood)
     private static void Apply(
         Dictionary<string, JobHistory> histories, MessageId id, string groupIdPrefix, FloodMessage record)
     {
-        if (GroupMessageCodec.NameIn(record.Body.Span) is not { } name
-            || !name.StartsWith(groupIdPrefix, StringComparison.Ordinal)) return;
-        try
-        {
-            var (group, envelope) = (name[groupIdPrefix.Length..], GroupMessageCodec.Parse(record.Body.Span));
-            var before = histories.GetValueOrDefault(group) ?? JobHistory.Empty(group);
-            var after = before.Apply(
-                id, GroupMessageCodec.Decode(envelope), envelope.Node, record.Appended ?? record.Received);
-            if (!ReferenceEquals(before, after)) histories[group] = after;
-        }
-        catch (InvalidDataException)
-        {
-            // Skip an invalid record. The group's members skip it too, so it has not changed the message's state. They
-            // also count and log it, so it need not be reported here.
-        }
+        if (LoggedRecord.Read(record, name => name.StartsWith(groupIdPrefix, StringComparison.Ordinal))
+            is not var (groupId, node, content)) return;
+        var group = groupId[groupIdPrefix.Length..];
+        var before = histories.GetValueOrDefault(group) ?? JobHistory.Empty(group);
+        var after = before.Apply(id, content, node, record.Appended ?? record.Received);
+        if (!ReferenceEquals(before, after)) histories[group] = after;
     }
 
     private async Task<LoggedMessage?> FindAsync(MessageId id, long from, long before, CancellationToken cancellation)

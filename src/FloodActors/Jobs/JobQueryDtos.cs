@@ -72,6 +72,13 @@ internal sealed record TriggerQuestion([property: JsonPropertyName("job")] strin
 /// </param>
 internal sealed record TriggerAnswer([property: JsonPropertyName("reserved")] bool? IsReserved = null);
 
+/// <summary>Asks a node with a store to delete the group of a job.</summary>
+internal sealed record DeletionQuestion([property: JsonPropertyName("job")] string Job);
+
+/// <summary>The answer to a <see cref="DeletionQuestion"/>: false if there is no such group.</summary>
+internal sealed record DeletionAnswer([property: JsonPropertyName("deleted")] bool IsDeleted);
+
+[JsonSerializable(typeof(DeletionQuestion)), JsonSerializable(typeof(DeletionAnswer))]
 [JsonSerializable(typeof(TriggerQuestion)), JsonSerializable(typeof(TriggerAnswer))]
 [JsonSerializable(typeof(JobQuestion)), JsonSerializable(typeof(MemberJobReport[]))]
 [JsonSerializable(typeof(JobLookup)), JsonSerializable(typeof(JobState))]

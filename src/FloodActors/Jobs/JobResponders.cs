@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using FloodActors.Groups;
@@ -62,6 +63,20 @@ internal static class JobResponders
     }
 
     /// <summary>
+    /// Returns a few reachable nodes that answer questions about jobs. The log is replicated, so further nodes would
+    /// give the same answer. A node that has just started gets a second to discover one.
+    /// </summary>
+    public static async Task<List<NodeAdvertisement>> FindStoresAsync(Flood flood, CancellationToken cancellation)
+    {
+        var presence = await flood.Services.PresenceAsync().ConfigureAwait(false);
+        for (var start = Stopwatch.GetTimestamp(); ; await Task.Delay(20, cancellation).ConfigureAwait(false))
+        {
+            var nodes = presence.Present.Where(node => node.ControlsJobs).Take(3).ToList();
+            if (nodes.Count > 0 || Stopwatch.GetElapsedTime(start).TotalSeconds > 1) return nodes;
+        }
+    }
+
+    /// <summary>
     /// Sends a query to one node. Returns that node's answer, or else a phrase such as "did not answer within 2 s",
     /// which the caller puts after the node's name.
     /// </summary>
@@ -106,6 +121,9 @@ internal static class JobResponders
         Register(
             responders, TriggerArbiter.Query, JobJsonContext.Default.TriggerQuestion,
             JobJsonContext.Default.TriggerAnswer, question => TriggerArbiter.AnswerAsync(flood, question));
+        Register(
+            responders, JobGroupDeletion.Query, JobJsonContext.Default.DeletionQuestion,
+            JobJsonContext.Default.DeletionAnswer, question => JobGroupDeletion.AnswerAsync(flood, question));
         (await flood.Services.PresenceAsync().ConfigureAwait(false)).Describe(own => own with { ControlsJobs = true });
         return responders;
     }

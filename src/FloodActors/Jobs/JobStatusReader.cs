@@ -17,25 +17,18 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     private const string NotFound = "The message was not found. It may still be in an outbox, may not have arrived, "
         + "or may have left retention.";
 
-    /// <summary>
-    /// A node without a store forwards a lookup to at most this many other nodes. The log is replicated, so further
-    /// nodes would give the same answer.
-    /// </summary>
-    private const int MaxForwards = 3;
-
     private static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(10);
 
     /// <summary>
-    /// The time limit for two waits. If a group member or a checkpoint says that a job has ended, a lookup waits this
-    /// long for the log record with the outcome to reach this node. A node without a store waits this long to discover
-    /// a node to which it can forward the lookup.
+    /// If a group member or a checkpoint says that a job has ended, a lookup waits this long for the log record with
+    /// the outcome to reach this node.
     /// </summary>
     private static readonly TimeSpan TransitTimeout = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly JobLogSearcher _log = JobLogSearcher.Of(flood);
-    private readonly GroupCatalog _catalog = flood.Services.Catalog;
+    private readonly GroupLedger _ledger = flood.Services.Ledger;
 
     public static Task<JobLookup> ReadAsync(
         Flood flood, MessageId id, CancellationToken cancellation, bool skipsMembers = false)
@@ -61,7 +54,7 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
                 ? NotFound + flood.Services.Fences.StandbyHint : "The message has no topic, so it is no job.");
         for (long? awaitedSince = null; ;)
         {
-            var groups = await _catalog.GroupsOfAsync(topic).ConfigureAwait(false);
+            var groups = await _ledger.GroupsOfAsync(topic).ConfigureAwait(false);
             var histories = await _log.ReadHistoryAsync(id, topic, groups.Keys, cancellation).ConfigureAwait(false);
             var (found, awaitsRecord) = await ResolveAsync(topic, message, groups, histories).ConfigureAwait(false);
             if (!awaitsRecord || Stopwatch.GetElapsedTime(awaitedSince ??= Stopwatch.GetTimestamp()) > TransitTimeout)
@@ -72,7 +65,7 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
 
     private async Task<JobLookup> DescribeCancelledAsync(string topic, FloodMessage tombstone)
     {
-        var groups = await _catalog.GroupsOfAsync(topic).ConfigureAwait(false);
+        var groups = await _ledger.GroupsOfAsync(topic).ConfigureAwait(false);
         var histories = groups.Keys.ToDictionary(name => name, name => new JobHistory(
             new(name, JobState.Cancelled) { Node = tombstone.Origin, EndedAt = tombstone.Appended }));
         return (await ResolveAsync(topic, message: null, groups, histories).ConfigureAwait(false)).Found;
@@ -162,16 +155,13 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     private async Task<JobLookup> ForwardAsync()
     {
         var presence = await flood.Services.PresenceAsync().ConfigureAwait(false);
-        for (var start = Stopwatch.GetTimestamp(); !presence.Present.Any(node => node.ControlsJobs);)
-        {
-            if (Stopwatch.GetElapsedTime(start) > TransitTimeout)
-                return JobLookup.NotFound(
-                    "This node has no store, and reaches no node that answers questions about jobs. Ask a node that "
-                    + "has a store, or start a member of a group with the current release.");
-            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
-        }
+        var stores = await JobResponders.FindStoresAsync(flood, cancellation).ConfigureAwait(false);
+        if (stores.Count == 0)
+            return JobLookup.NotFound(
+                "This node has no store, and reaches no node that answers questions about jobs. Ask a node that "
+                + "has a store, or start a member of a group with the current release.");
         var (failures, notFound) = (new List<string>(), (JobLookup?)null);
-        foreach (var node in presence.Present.Where(node => node.ControlsJobs).Take(MaxForwards))
+        foreach (var node in stores)
         {
             var question = new JobQuestion(id.ToString(), null, JobResponders.MaxAnswerBytes(presence, node))
             {

@@ -13,11 +13,11 @@ internal static class ScheduledJob
     public static async Task<JobStatus?> FindWaitingAsync(Flood flood, MessageId id)
     {
         if (await flood.Services.Schedule.FindJobAsync(id).ConfigureAwait(false) is not { } job) return null;
-        // Add the job's topic to GroupCatalog, this node's list of known consumer groups and their topics. If the job
+        // Add the job's topic to the ledger, this node's list of known consumer groups and their topics. If the job
         // is cancelled later, only a tombstone remains, under a key that is made of the topic and the id.
         // FindCancelledAsync is given only the id, so it finds the tombstone by trying each job topic in that list.
-        flood.Services.Catalog.DeclareJob(JobTopics.NameIn(job.Topic)!);
-        var groups = (await flood.Services.Catalog.GroupsOfAsync(job.Topic).ConfigureAwait(false)).Keys
+        flood.Services.Ledger.DeclareJob(JobTopics.NameIn(job.Topic)!);
+        var groups = (await flood.Services.Ledger.GroupsOfAsync(job.Topic).ConfigureAwait(false)).Keys
             .Order(StringComparer.Ordinal).Select(name => new JobGroupStatus(name, JobState.Waiting));
         return new JobStatus { Topic = job.Topic, DueAt = job.DueAt, Groups = [.. groups] };
     }
@@ -29,7 +29,7 @@ internal static class ScheduledJob
     public static async Task<(string Topic, FloodMessage Tombstone)?> FindCancelledAsync(Flood flood, MessageId id)
     {
         var text = Encoding.UTF8.GetBytes(id.ToString());
-        var keys = (await flood.Services.Catalog.AllAsync().ConfigureAwait(false))
+        var keys = (await flood.Services.Ledger.AllAsync().ConfigureAwait(false))
             .Where(group => group.Topic == JobTopics.Of(group.Group)).Select(job => (
                 job.Topic, Header: ScheduleChange.CreateHeader(Encoding.UTF8.GetBytes(job.Topic), text, removes: true)))
             .ToList();

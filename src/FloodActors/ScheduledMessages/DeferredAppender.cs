@@ -1,6 +1,8 @@
 using FloodActors.Ingest;
 using FloodActors.Keys;
+using FloodActors.Nodes;
 using FloodActors.Payloads;
+using FloodActors.Wire;
 
 namespace FloodActors.ScheduledMessages;
 
@@ -30,9 +32,12 @@ internal sealed class DeferredAppender(Flood flood)
     public async Task<AppendResult[]> AppendAsync(
         IEnumerable<(PayloadKind Kind, byte[] Header, byte[] Body)> messages, DurabilityLevel until)
     {
+        var batch = messages.ToList();
+        foreach (var topic in batch.Select(JobTopicOf).OfType<string>().Distinct())
+            await flood.Services.Ledger.EnsureJobGroupAsync(topic).ConfigureAwait(false);
         var appends = new List<Task<AppendResult>>();
         // Concurrent appends keep their order, and share one fsync.
-        foreach (var (kind, header, body) in messages)
+        foreach (var (kind, header, body) in batch)
         {
             var append = ScheduleChange.TryDecode(header, body) is { } change
                 ? flood.Services.Schedule.ChangeAsync(change) : AppendAsync(kind, header, body, until);
@@ -53,6 +58,19 @@ internal sealed class DeferredAppender(Flood flood)
     /// </summary>
     public MessageId IdOf(PayloadKind kind, byte[] header, byte[] body) =>
         flood.PayloadCodec.ContentId(kind, body, header);
+
+    /// <summary>Returns whether a peer's store can confirm appends, and the end of the log.</summary>
+    public Task<(PeerStoreState Stores, long LogEnd)> GetStoresAsync() =>
+        flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next));
+
+    /// <summary>Returns the topic of a job, or of a change that schedules one; otherwise null.</summary>
+    private static string? JobTopicOf((PayloadKind Kind, byte[] Header, byte[] Body) message)
+    {
+        var header = ScheduleChange.TryDecode(message.Header, message.Body) is { } change
+            ? ScheduledMessage.TryDecode(change.Body.Span)?.Header : message.Header;
+        return header is not null && MessageHeader.Validate(header) is null && JobTopics.Has(header)
+            ? MessageHeader.TextOf(MessageHeader.TopicOf(header)) : null;
+    }
 
     private static bool IsThrottled(AppendResult result) => result is Rejected { Rejection: var (reason, message) }
         && (reason == RejectReason.Busy || message.EndsWith(FloodLimits.TooMany, StringComparison.Ordinal));

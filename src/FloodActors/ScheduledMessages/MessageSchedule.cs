@@ -6,6 +6,12 @@ using FloodActors.Payloads;
 
 namespace FloodActors.ScheduledMessages;
 
+/// <summary>What a node knows about a change of the schedule, and about the message that it schedules.</summary>
+/// <param name="Latest">The latest version of the change's key; null if the key is unknown.</param>
+/// <param name="Waiting">The message that waits under that key, or null.</param>
+/// <param name="IsSeen">Whether the node remembers that the message has been published.</param>
+internal readonly record struct ScheduleLookup(ScheduleVersion? Latest, ScheduledMessage? Waiting, bool IsSeen);
+
 /// <summary>Issues and applies changes of the schedule. An outbox keeps a change between the two steps.</summary>
 internal sealed class MessageSchedule(Flood flood)
 {
@@ -63,6 +69,19 @@ internal sealed class MessageSchedule(Flood flood)
         flood.Invoke<(string, DateTimeOffset)?>(
             node => node.State.Keys.Schedule.FindJob(id) is { } job ? (job.Topic, job.DueAt) : null);
 
+    /// <summary>Looks up changes and the ids of their messages, all at one moment. Either may be absent.</summary>
+    public Task<List<ScheduleLookup>> LookUpAsync(IEnumerable<(ScheduleChange? Change, MessageId? Id)> items)
+    {
+        var wanted = items.ToList();
+        return flood.Invoke(node => wanted.ConvertAll(item =>
+        {
+            var (keys, isSeen) = (node.State.Keys, item.Id is { } id && node.State.HasSeen(id));
+            if (item.Change is not { } change) return new ScheduleLookup(null, null, isSeen);
+            var waiting = keys.EntryOf(change.Header) is { } entry ? keys.Schedule.Find(entry) : null;
+            return new ScheduleLookup(keys.FindLatest(change), waiting, isSeen);
+        }));
+    }
+
     /// <summary>Returns the waiting messages, ordered by due time, topic and id. Null matches any name.</summary>
     public async Task<IReadOnlyList<ScheduledMessage>> ListAsync(
         string? topic = null, string? id = null, CancellationToken cancellation = default)
@@ -83,6 +102,10 @@ internal sealed class MessageSchedule(Flood flood)
     public async Task ApplyAsync(
         string topic, ScheduleChange change, DurabilityLevel? required, CancellationToken cancellation)
     {
+        if (!MessageHeader.IsRemoval(change.Header))
+            await flood.Services.Ledger.EnsureJobGroupAsync(topic).ConfigureAwait(false);
+        // A scheduled message is accepted work, so it waits at least for this node's disk.
+        if (required is { IsInMemory: true }) required = DurabilityLevel.OnDisk;
         var result = await AttemptAsync(required).ConfigureAwait(false);
         if (flood.Settings.StorePath.Length == 0) return;
         if (required is null) await StoreConfirmation.EnsureAsync(result, AttemptAsync, topic).ConfigureAwait(false);

@@ -40,7 +40,7 @@ public sealed class FloodLogFile : IDisposable
     internal FloodLogState Look()
     {
         var stored = StoreCallRunner.TranslateErrors(_store.Load);
-        return new FloodLogState(stored.State.First, stored.Next, stored.State.Bytes)
+        return new FloodLogState(stored.State.Oldest, stored.Next, stored.State.Bytes)
         {
             Oldest = stored.State.OldestTicks == 0
                 ? null : new DateTimeOffset(stored.State.OldestTicks, TimeSpan.Zero),
@@ -115,7 +115,7 @@ public sealed class FloodLogFile : IDisposable
         {
             var stored = await Task.Run(() => StoreCallRunner.TranslateErrors(store.Load), cancellation)
                 .ConfigureAwait(false);
-            return (stored.State.First, stored.Next);
+            return (stored.State.Oldest, stored.Next);
         }
 
         protected override async ValueTask<LogRangePage> ReadAsync(

@@ -7,7 +7,7 @@ internal sealed class RunningNodeLogReader(Flood flood, IMessageStore? store, bo
 {
     public override async ValueTask<(long First, long Next)> GetBoundsAsync(CancellationToken cancellation) =>
         await flood.Invoke(node => (
-            node.State.StoredLog.HasStore ? Math.Min(node.State.StoredLog.First, node.State.Log.DataStart)
+            node.State.StoredLog.HasStore ? Math.Min(node.State.StoredLog.Oldest, node.State.Log.DataStart)
                 : includesCatchUpWindow ? Math.Min(node.State.Log.First, node.State.Log.DataFirst)
                 : node.State.Log.DataFirst,
             node.State.Log.Next)).WaitAsync(cancellation).ConfigureAwait(false);

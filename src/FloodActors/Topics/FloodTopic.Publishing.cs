@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using FloodActors.Nodes;
 using FloodActors.Payloads;
 using FloodActors.Topics;
 
@@ -12,7 +13,8 @@ public sealed partial class FloodTopic<T>
     /// <summary>
     /// Publishes a value to the topic's subscribers on every node, including this one. Every call creates a new
     /// message, even if an equal value was published before. The task completes when this node has accepted the
-    /// message, so every later call on the node sees it in the log. Replication continues in the background.
+    /// message, so every later call on the node sees it in the log. A message for a consumer group or a durable
+    /// subscription is on disk by then; see <see cref="PublishOptions.Durability"/>.
     /// </summary>
     /// <param name="value">The value.</param>
     /// <param name="cancellation">Cancels the wait. The message may still be published.</param>
@@ -36,11 +38,14 @@ public sealed partial class FloodTopic<T>
     {
         var append = PreparePublish(value, options, cancellation);
         var id = append.Request.ContentId;
+        var required = options?.Durability;
+        if (required is null && Flood.IsAwaited(Name, append.Request.Header))
+            (append, required) = (append.Until(Node.JobDurability), DurabilityLevel.OnDisk);
         if (Flood.TrySubmit(append)) return id;
         var result = await Flood.SubmitAsync(append, mayAccept: true, cancellation).ConfigureAwait(false);
         if (result is null) return id;
         var appended = result as Appended ?? throw new FloodRejectedException(((Rejected)result).Rejection);
-        FloodDurabilityException.ThrowIfNotReached(appended, options?.Durability, Name);
+        FloodDurabilityException.ThrowIfNotReached(appended, required, Name);
         return appended.Id;
     }
 

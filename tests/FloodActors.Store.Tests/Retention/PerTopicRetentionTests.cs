@@ -211,7 +211,7 @@ public sealed class PerTopicRetentionTests : StoreTestBase
                 if (message.Position != last - 1) runs++;
                 last = message.Position;
             }
-            Assert.InRange(bytes, 0, 2 * TopicCompactor.RowBytes * runs);
+            Assert.InRange(bytes, 0, 2 * MessageRowEditor.RowBytes * runs);
         }
 
         public void CheckStart(RecoveredState node)

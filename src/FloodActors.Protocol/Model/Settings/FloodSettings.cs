@@ -290,10 +290,20 @@ public sealed record FloodSettings
     public TimeSpan StoreKeepFor { get; init; } = TimeSpan.FromDays(7);
 
     /// <summary>
-    /// The retention time of messages that a durable subscription has not yet handled, if longer than
-    /// <see cref="StoreKeepFor"/>.
+    /// The retention time of messages that a durable subscription or a consumer group has not handled, if longer than
+    /// <see cref="StoreKeepFor"/>. Unless it is set, it is the maximum of 100 years, and they do not expire.
     /// </summary>
-    public TimeSpan StoreKeepUnhandled { get; init; } = TimeSpan.FromDays(30);
+    public TimeSpan StoreKeepUnhandled { get; init; } = Forever;
+
+    /// <summary>
+    /// How long to remember what only prevents a repeat, such as a group's deletion: while a handled message may still
+    /// be in some node's store.
+    /// </summary>
+    internal TimeSpan RepeatHorizon => TimeSpan.FromTicks(Math.Max(
+        StoreKeepFor.Ticks, (StoreKeepUnhandled < Forever ? StoreKeepUnhandled : TimeSpan.FromDays(30)).Ticks));
+
+    /// <summary>The longest retention time.</summary>
+    internal static TimeSpan Forever => TimeSpan.FromDays(36_500);
 
     /// <summary>The store's retention limit in bytes of messages.</summary>
     public long StoreKeepBytes { get; init; } = 1L << 30;

@@ -1,5 +1,6 @@
 using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
+using FloodActors.Nodes;
 using FloodActors.Presence;
 using FloodActors.Storage;
 
@@ -21,11 +22,14 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
     private bool HasStore => flood.Settings.StorePath.Length > 0;
 
     /// <summary>
-    /// The TTL of a checkpoint, so that an abandoned group leaves nothing behind. The TTL exceeds the store's
-    /// retention, so the messages that the checkpoint covers are deleted first.
+    /// The TTL of a checkpoint. It exceeds the store's retention, so a group expires only after its messages, and thus
+    /// only if <c>keep-unhandled</c> is set.
     /// </summary>
     public static TimeSpan CheckpointLifetime(FloodSettings settings) =>
         TimeSpan.FromDays(1 + Math.Max(settings.StoreKeepFor.TotalDays, settings.StoreKeepUnhandled.TotalDays));
+
+    /// <summary>The TTL of a value that only says that a group has been deleted or resumed.</summary>
+    public static TimeSpan MarkerLifetime(FloodSettings settings) => settings.RepeatHorizon + TimeSpan.FromDays(1);
 
     public async Task<NonMemberGroupSnapshot> LoadAsync() =>
         (await NonMemberGroupSnapshot.LoadAsync(flood, _keyHash).ConfigureAwait(false)).FirstOrDefault()
@@ -57,11 +61,15 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         if (state is { Checkpoints.Count: 0, DeadLetterIds.Count: 0, Pause: null }) return wasJob;
         var copies = await flood.Services.Retention.IsGroupAsync(group, topic).ConfigureAwait(false)
             ? await flood.ReadDeadLettersAsync(group, topic).ConfigureAwait(false) : [];
+        if (JobTopics.Of(group) == topic) await EndJobsAsync(state).ConfigureAwait(false);
         await FinishAsync(
             state, [.. state.DeadLetterIds.Union(copies.Select(copy => copy.Message.Id)).Union(lastRun)],
             state.Checkpoints,
             finished => (ConsumerGroupKeyFormat.Deletion(_keyHash), new GroupValueDto(group) { Deleted = finished }))
             .ConfigureAwait(false);
+        foreach (var mirror in state.MirrorIds)
+            await _values.RemoveAsync(ConsumerGroupKeyFormat.Postponed(_keyHash, mirror)).OrThrow()
+                .ConfigureAwait(false);
         if (state.Pause is not null)
             await _values.RemoveAsync(ConsumerGroupKeyFormat.Pause(_keyHash)).OrThrow().ConfigureAwait(false);
         if (HasStore) await flood.Services.Retention.UpdateOffsetsAsync().ConfigureAwait(false);
@@ -104,13 +112,13 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
     }
 
     /// <summary>
-    /// Creates the group before it has a member, by writing a checkpoint in which no message is finished. The stores
-    /// then keep the topic's messages for the group, and an operator can see and delete the group.
+    /// Writes a checkpoint without a member, which creates the group or prolongs it. The stores then keep the topic's
+    /// messages for the group, and an operator can see and delete the group.
     /// </summary>
-    public Task CreateAsync()
+    public Task WriteCheckpointAsync(MessageIdRangeSet finished, DateTimeOffset? startFrom)
     {
-        var (key, value) = CreateCheckpoint(new MessageIdRangeSet().Encode(), startFrom: null);
-        return WriteAsync(key, value);
+        var (key, value) = CreateCheckpoint(finished.Encode(), startFrom);
+        return WriteAsync(key, value, HasStore ? Node.JobDurability : null);
     }
 
     public async Task RetryAsync(IEnumerable<MessageId> ids)
@@ -174,10 +182,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         NonMemberGroupSnapshot state, IReadOnlyCollection<MessageId> ids, IEnumerable<CheckpointDto> replaced,
         Func<byte[], (string Key, GroupValueDto Value)> describe)
     {
-        await AppendRecordsAsync(ids, (_, batch) => new WorkCompleted(batch)
-        {
-            Outcomes = batch.Distinct().ToDictionary(id => id, _ => new MessageOutcome(MessageOutcomeKind.Discarded)),
-        }).ConfigureAwait(false);
+        await AppendDiscardsAsync(ids).ConfigureAwait(false);
         foreach (var id in ids.Concat(ids.Select(state.SequenceIdOf))) state.Finished.Add(id);
         var (key, value) = describe(state.Finished.Encode());
         // A checkpoint would bring back a group that has been deleted, or whose checkpoints have expired.
@@ -188,6 +193,22 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         foreach (var old in superseded) await _values.RemoveAsync(old).OrThrow().ConfigureAwait(false);
     }
 
+    /// <summary>Discards the jobs that wait now, so that they do not run when a job creates the group again.</summary>
+    private async Task EndJobsAsync(NonMemberGroupSnapshot state)
+    {
+        await foreach (var batch in state.ReadUnfinishedAsync(flood).ConfigureAwait(false))
+        {
+            await AppendDiscardsAsync(batch.Select(job => job.Id)).ConfigureAwait(false);
+            foreach (var (id, sequenceId) in batch) state.Finished.Add(sequenceId.Low == 0 ? id : sequenceId);
+        }
+    }
+
+    private Task AppendDiscardsAsync(IEnumerable<MessageId> ids) =>
+        AppendRecordsAsync(ids, (_, batch) => new WorkCompleted(batch)
+        {
+            Outcomes = batch.Distinct().ToDictionary(id => id, _ => new MessageOutcome(MessageOutcomeKind.Discarded)),
+        });
+
     private (string Key, GroupValueDto Value) CreateCheckpoint(byte[] finished, DateTimeOffset? startFrom)
     {
         var checkpoint = new CheckpointDto(
@@ -196,9 +217,12 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         return (ConsumerGroupKeyFormat.Checkpoint(_keyHash, checkpoint.Member), new(group) { Checkpoint = checkpoint });
     }
 
-    private Task<Appended> WriteAsync(string key, GroupValueDto value) => _values.AppendAsync(
-        value with { Topic = topic }, new AppendOptions { Key = key, Lifetime = CheckpointLifetime(flood.Settings) })
-        .OrThrow();
+    private Task<Appended> WriteAsync(string key, GroupValueDto value, DurabilityLevel? until = null)
+    {
+        var lifetime = value.Checkpoint is null ? MarkerLifetime(flood.Settings) : CheckpointLifetime(flood.Settings);
+        var options = new AppendOptions { Key = key, Lifetime = lifetime, Until = until };
+        return _values.AppendAsync(value with { Topic = topic }, options).OrThrow();
+    }
 
     private async Task AppendRecordsAsync(IEnumerable<MessageId> ids, Func<ulong, MessageId[], GroupMessage> create)
     {

@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace FloodActors.Groups;
 
 /// <summary>
@@ -11,19 +13,32 @@ internal static class GroupMaintenance
     /// </summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    /// <summary>Runs until the flood has ended.</summary>
+    /// <summary>The shortest pause between two rounds.</summary>
+    private static readonly TimeSpan MinPause = TimeSpan.FromMilliseconds(20);
+
+    /// <summary>Runs until the flood has ended. A new group or a growing backlog starts a round early.</summary>
     public static async Task RunAsync(Flood flood)
     {
         var retention = flood.Services.Retention;
-        using var timer = new PeriodicTimer(Interval);
-        _ = flood.Completion.ContinueWith(_ => timer.Dispose(), TaskScheduler.Default);
-        while (await timer.WaitForNextTickAsync().ConfigureAwait(false))
+        var due = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        flood.Tell((node, _) =>
         {
+            node.State.Backlogs.MeasurementDue = Wake;
+            node.State.Keys.WatchGroups(Wake);
+            if (node.State.Keys.GroupChanges > 0) Wake();
+        });
+        _ = flood.Completion.ContinueWith(_ => Wake(), TaskScheduler.Default);
+        while (!flood.Completion.IsCompleted)
+        {
+            await due.Task.WaitAsync(Interval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            Volatile.Write(ref due, new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+            var start = Stopwatch.GetTimestamp();
             try
             {
                 await retention.UpdateOffsetsAsync().ConfigureAwait(false);
                 foreach (var (topic, group) in await retention.FindUnsynchronizedAsync().ConfigureAwait(false))
                     await flood.Services.Administration(topic, group).SynchronizeStoreAsync().ConfigureAwait(false);
+                if (retention.HasJobs) flood.Services.AnswerAboutJobs();
             }
             catch (ObjectDisposedException)
             {
@@ -33,6 +48,11 @@ internal static class GroupMaintenance
             {
                 retention.Warn(e.Message);
             }
+            // Early rounds take at most a fifth of the time, however many groups there are.
+            var pauseTicks = Math.Clamp(4 * Stopwatch.GetElapsedTime(start).Ticks, MinPause.Ticks, Interval.Ticks);
+            await Task.Delay(TimeSpan.FromTicks(pauseTicks)).ConfigureAwait(false);
         }
+
+        void Wake() => Volatile.Read(ref due).TrySetResult();
     }
 }

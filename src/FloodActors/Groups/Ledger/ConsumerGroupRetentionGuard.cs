@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Event;
+using FloodActors.Core;
 using FloodActors.Groups.Records;
 using FloodActors.Storage;
 using FloodActors.Subscriptions;
@@ -7,21 +8,23 @@ using FloodActors.Subscriptions;
 namespace FloodActors.Groups.Ledger;
 
 /// <summary>
-/// Keeps the store from deleting messages that a consumer group has not handled, on a node that runs no member of that
-/// group, such as a producer.
+/// Tells the store which messages the consumer groups still need, and tells the node how large their backlogs are.
 /// <para>
-/// For each group, this class reads the group's replicated checkpoints and keeps a durable offset at the oldest
-/// unfinished message. <c>flood.store.keep-unhandled</c> therefore applies even while the group has no members.
+/// A member on this node maintains its group's offset itself. For every other group, this class keeps an offset at the
+/// oldest unfinished message. If a backlog is large or old, it also lists the unfinished messages after the offset, so
+/// that retention can delete the finished ones around them.
 /// </para>
 /// </summary>
 internal sealed class ConsumerGroupRetentionGuard
 {
+    /// <summary>How long the records that end a deleted group's jobs may take to follow the deletion.</summary>
+    private const long DeletionSettleMs = 4_000;
+
     private readonly Flood _flood;
     private readonly ConcurrentDictionary<(string Topic, string Group), LocalGroupMemberRegistration> _members = new();
     private readonly SemaphoreSlim _updating = new(1);
-    private Dictionary<(string Topic, string Group), GuardedGroup> _groups = [];
-    private HashSet<string> _keys = []; // the keys of all groups' checkpoints, dead letters and deletions
-    private long _keyChanges = -1;
+    private volatile Dictionary<(string Topic, string Group), GuardedGroup> _groups = [];
+    private GroupValues _values = new(keyChanges: -1, []);
     private bool _hasWarned;
 
     public ConsumerGroupRetentionGuard(Flood flood) => _flood = flood;
@@ -78,15 +81,20 @@ internal sealed class ConsumerGroupRetentionGuard
 
     public bool HasMember(string topic, string group) => _members.ContainsKey((topic, group));
 
+    /// <summary>Whether the flood has a group that runs jobs.</summary>
+    public bool HasJobs => _groups.Keys.Any(key => JobTopics.Of(key.Group) == key.Topic);
+
+    /// <summary>Whether a group is known to exist. The call is cheap, and may be a moment behind.</summary>
+    public bool Protects(string topic, string group) =>
+        _groups.GetValueOrDefault((topic, group)) is { DeletedAt: null };
+
     /// <summary>Updates the offsets now, after any update that is in progress.</summary>
     public async Task UpdateOffsetsAsync()
     {
         await _updating.WaitAsync().ConfigureAwait(false);
         try
         {
-            var syncedEnd = await _flood.Invoke(node => node.State.StoreCopy.SyncedLogEnd).ConfigureAwait(false);
             await UpdateAsync().ConfigureAwait(false);
-            await _flood.Invoke(node => ReleaseCopies(node.State, syncedEnd)).ConfigureAwait(false);
         }
         finally
         {
@@ -96,32 +104,53 @@ internal sealed class ConsumerGroupRetentionGuard
 
     private async Task UpdateAsync()
     {
-        var (changes, values, logEnd) = await _flood.Invoke(node => (
-            node.State.Keys.Changes,
-            node.State.Keys.Changes == _keyChanges ? null : node.State.Keys.Latest(ConsumerGroupKeyFormat.Topic),
-            node.State.Log.Next)).ConfigureAwait(false);
-        if (values is not null)
-            (_groups, _keys, _keyChanges) = (Load(values), [.. values.Select(value => value.Key!)], changes);
-        var offsets = await _flood.Invoke(node => RemoveObsolete(node.State.Subscribers.Durable)).ConfigureAwait(false);
-        var guarded = _groups.Where(group => !_members.ContainsKey(group.Key)).ToList();
-        foreach (var (key, progress) in guarded)
-        {
-            // Start again if the offset is new, or if an operator has moved it.
-            if (!offsets.TryGetValue(key, out var offset) || progress.Scanner?.Oldest != offset)
-                progress.Scanner = new(key.Topic, key.Group, offset) { StartFrom = progress.StartFrom };
-            progress.Scanner.IsDone = progress.Done.Contains;
-        }
-        await UnfinishedMessageScanner.AdvanceAsync(_flood, guarded.ConvertAll(group => group.Value.Scanner!), logEnd)
+        var (groupChanges, syncedEnd, logStart, logEnd, small) = await _flood.Invoke(node => (
+            node.State.Keys.GroupChanges, node.State.StoreCopy.SyncedLogEnd, node.State.StoredLog.First,
+            node.State.Log.Next, node.State.Backlogs.BeginMeasurement())).ConfigureAwait(false);
+        var values = await _flood.Services.Ledger.ReadAsync().ConfigureAwait(false);
+        if (values != _values) (_groups, _values) = (Load(values), values);
+        var offsets = await _flood.Invoke(node => ReconcileOffsets(node.State, groupChanges)).ConfigureAwait(false);
+        var scanned = _groups.Where(group => offsets.TryGetValue(group.Key, out var offset)
+            && (!offset.IsOfMember || offset.Position < logStart || !small.Contains(group.Key.Topic))).ToDictionary();
+        foreach (var (key, group) in _groups)
+            if (scanned.ContainsKey(key)) group.ScanFrom(offsets[key]);
+            else group.Scanner = null;
+        await UnfinishedMessageScanner.AdvanceAsync(_flood, [.. scanned.Values.Select(one => one.Scanner!)], logEnd)
             .ConfigureAwait(false);
-        foreach (var (key, progress) in guarded)
+        var results = scanned.ToDictionary(group => group.Key, group => group.Value.Scanner!.Tracker);
+        var backlogs = _groups.Keys.GroupBy(key => key.Topic).ToDictionary(
+            topic => topic.Key,
+            topic => topic.All(results.ContainsKey)
+                ? topic.Select(key => (key.Group, results[key].Bytes)).MaxBy(one => one.Bytes)
+                : default((string, long)?));
+        var (oldest, unfinished) = (
+            results.ToDictionary(one => one.Key, one => one.Value.Oldest),
+            results.ToDictionary(one => one.Key, one => one.Value.GetPositions()));
+        await _flood.Invoke(node =>
         {
-            var position = progress.Scanner!.Oldest;
-            if (offsets.TryGetValue(key, out var offset) && position == offset) continue;
-            var refusal = await _flood.Invoke(node => node.State.Subscribers.Durable.SetOffset(
-                ConsumerGroupKeyFormat.OffsetPrefix + key.Group, key.Topic, position)).ConfigureAwait(false);
-            if (refusal is not null) Warn(refusal);
-        }
+            foreach (var (key, position) in oldest) MoveOffset(node.State.Subscribers.Durable, key, position);
+            node.State.Backlogs.Unfinished = unfinished;
+            node.State.Backlogs.EndMeasurement(backlogs);
+            return ReleaseCopies(node.State, syncedEnd);
+        }).ConfigureAwait(false);
         await UpdateDueTimesAsync(logEnd).ConfigureAwait(false);
+        if (syncedEnd > 0) await PreserveGroupsAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>Writes a checkpoint for each group that would otherwise vanish with unfinished messages.</summary>
+    private async Task PreserveGroupsAsync()
+    {
+        foreach (var (key, group) in _groups)
+        {
+            if (group.IsAboutToExpire(_flood.Settings))
+                await _flood.Services.Administration(key.Topic, key.Group)
+                    .WriteCheckpointAsync(group.Progress.Finished, group.Progress.StartFrom).ConfigureAwait(false);
+            if (!(Environment.TickCount64 - group.DeletedAt >= DeletionSettleMs)) continue;
+            // A job that the deletion has not ended was accepted at the same time, or across a partition.
+            if (group.Scanner?.Tracker.Ids.Any() == true)
+                await _flood.Services.Ledger.EnsureGroupAsync(key.Topic, key.Group).ConfigureAwait(false);
+            else _groups = _groups.Where(other => other.Key != key).ToDictionary();
+        }
     }
 
     /// <summary>
@@ -143,38 +172,63 @@ internal sealed class ConsumerGroupRetentionGuard
     }
 
     /// <summary>
-    /// Removes the offsets that no group needs, and returns the remaining ones that this class maintains. Runs in the
-    /// node's actor, so that it cannot remove the offset of a member that is starting.
+    /// Gives every group an offset, removes those that no group needs, and returns the offset of each group. Runs in
+    /// the node's actor, so that it cannot remove the offset of a member that is starting.
     /// </summary>
-    private Dictionary<(string Topic, string Group), long> RemoveObsolete(DurableSubscriptions durable)
+    private Dictionary<(string Topic, string Group), GroupOffset> ReconcileOffsets(FloodState state, long groupChanges)
     {
-        var offsets = new Dictionary<(string Topic, string Group), long>();
-        foreach (var (name, topic, position, _, _) in durable.Offsets.Where(one => one.Topic is not null).ToList())
+        var (durable, offsets) = (state.Subscribers.Durable, new Dictionary<(string, string), GroupOffset>());
+        foreach (var (name, topic, _, _, _) in durable.Offsets.Where(one => one.Topic is not null).ToList())
         {
             var key = (Topic: topic!, Group: ConsumerGroupKeyFormat.GroupOfOffset(name));
-            if (name != key.Group)
-            {
-                if (_groups.ContainsKey(key) && !_members.ContainsKey(key)) offsets[key] = position;
-                else durable.Forget(name, topic);
-            }
-            else if (durable.IsGroup(name, topic) && !_groups.ContainsKey(key) && !_members.ContainsKey(key)
-                && _keys.Contains(ConsumerGroupKeyFormat.Deletion(ConsumerGroupKeyFormat.Hash(topic, name))))
-            {
+            if (_groups.ContainsKey(key) || _members.ContainsKey(key)) continue;
+            if (name != key.Group || (durable.IsGroup(name, topic) && _values.DeletionOf(topic, name) is not null))
                 durable.Forget(name, topic);
+            // The offset of a former member holds its dead letters, but must not hold messages for an unknown group.
+            else if (durable.IsGroup(name, topic)) durable.SetOffset(name, topic, state.Log.Next, isGroup: true);
+        }
+        foreach (var key in _groups.Keys)
+        {
+            var name = ConsumerGroupKeyFormat.OffsetPrefix + key.Group;
+            var position = durable.PositionOf(name, key.Topic, ifUnknown: -1);
+            var own = durable.IsGroup(key.Group, key.Topic) ? durable.PositionOf(key.Group, key.Topic) : -1;
+            if (own >= 0 && _members.ContainsKey(key))
+            {
+                durable.Forget(name, key.Topic);
+                offsets[key] = new GroupOffset(own, IsOfMember: true);
+            }
+            else if (position >= 0
+                || durable.SetOffset(name, key.Topic, position = state.StoredLog.Oldest) is not { } refusal)
+            {
+                offsets[key] = new GroupOffset(position, IsOfMember: false);
+            }
+            else
+            {
+                Warn(refusal);
             }
         }
+        state.StoredLog.CoveredGroupChanges = groupChanges;
         return offsets;
     }
 
-    /// <summary>
-    /// Lets retention delete the copied messages before a position by their true age. Returns false if a group still
-    /// lacks the offset that protects its jobs, or if the application is still creating its subscriptions.
-    /// </summary>
-    private bool ReleaseCopies(Core.FloodState state, long syncedEnd)
+    /// <summary>Moves the offset of a group that has no member on this node, and that of its former member.</summary>
+    private void MoveOffset(DurableSubscriptions durable, (string Topic, string Group) key, long position)
     {
-        var protectedGroups = state.Subscribers.Durable.Offsets
-            .Select(offset => (offset.Topic ?? "", ConsumerGroupKeyFormat.GroupOfOffset(offset.Name)));
-        if (state.Subscribers.Positions.IsStarting || _groups.Keys.Except(protectedGroups).Any()) return false;
+        if (_members.ContainsKey(key)) return;
+        var name = ConsumerGroupKeyFormat.OffsetPrefix + key.Group;
+        if (durable.PositionOf(name, key.Topic, ifUnknown: position) != position)
+            durable.SetOffset(name, key.Topic, position);
+        if (durable.IsGroup(key.Group, key.Topic) && durable.PositionOf(key.Group, key.Topic) < position)
+            durable.SetOffset(key.Group, key.Topic, position, isGroup: true);
+    }
+
+    /// <summary>
+    /// Lets retention delete the copied messages before a position by their true age. Returns false if the application
+    /// is still creating its subscriptions.
+    /// </summary>
+    private static bool ReleaseCopies(FloodState state, long syncedEnd)
+    {
+        if (state.Subscribers.Positions.IsStarting) return false;
         state.StoredLog.OffsetsCoverEnd = Math.Max(state.StoredLog.OffsetsCoverEnd, syncedEnd);
         return true;
     }
@@ -193,27 +247,25 @@ internal sealed class ConsumerGroupRetentionGuard
             && (rows.Count > progress.DeadLetters || rows.Values.Contains(DeadLetterCause.Asked)) ? queue.Name : null;
     }
 
-    private Dictionary<(string Topic, string Group), GuardedGroup> Load(FloodMessage[] values)
+    private Dictionary<(string Topic, string Group), GuardedGroup> Load(GroupValues values)
     {
         var groups = new Dictionary<(string Topic, string Group), GuardedGroup>();
-        foreach (var ((topic, group), checkpoints) in GroupProgress.Load(values))
+        foreach (var ((topic, group), progress) in values.Progress)
         {
             // Skip singleton tasks, which consume no topic, and names that no offset can have.
             if (string.IsNullOrEmpty(topic) || group.Length is 0 or > 100 || group.Any(char.IsControl)) continue;
-            var progress = groups[(topic, group)] = new GuardedGroup(checkpoints);
-            if (!_groups.TryGetValue((topic, group), out var earlier)) continue;
-            if (earlier.StartFrom == progress.StartFrom) progress.Scanner = earlier.Scanner;
-            if (earlier.Due.CheckpointedAt == progress.Due.CheckpointedAt) progress.Due = earlier.Due;
+            groups[(topic, group)] = new(topic, group, progress, values, _groups.GetValueOrDefault((topic, group)));
         }
-        // Count replicated dead letters and postponed messages as done, because the log need not retain them.
-        var byHash =
-            groups.ToLookup(one => ConsumerGroupKeyFormat.Hash(one.Key.Topic, one.Key.Group), one => one.Value);
-        foreach (var key in values.Select(value => value.Key!))
+        foreach (var (key, earlier) in _groups)
         {
-            if ((ConsumerGroupKeyFormat.MessageIn(key) ?? ConsumerGroupKeyFormat.PostponedIn(key)) is not { } id)
-                continue;
-            foreach (var progress in byHash[ConsumerGroupKeyFormat.HashIn(key)])
-                if (progress.Done.Add(id) && ConsumerGroupKeyFormat.IsDeadLetter(key)) progress.DeadLetters++;
+            if (groups.ContainsKey(key) || JobTopics.Of(key.Group) != key.Topic
+                || values.DeletionOf(key.Topic, key.Group) is null) continue;
+            var ended = new GroupProgress();
+            ended.Finished.UnionWith(values.FinishedAtDeletion(key.Topic, key.Group));
+            groups[key] = new(key.Topic, key.Group, ended, values, earlier)
+            {
+                DeletedAt = earlier.DeletedAt ?? Environment.TickCount64,
+            };
         }
         return groups;
     }
@@ -226,22 +278,6 @@ internal sealed class ConsumerGroupRetentionGuard
             "The store cannot follow the state of a consumer group, so retention may delete unhandled messages and "
             + "discards may not be replicated; retrying: {Reason}",
             reason);
-    }
-
-    private sealed class GuardedGroup(GroupProgress checkpoints)
-    {
-        /// <summary>The messages that the log need not retain.</summary>
-        public MessageIdRangeSet Done { get; } = checkpoints.Finished;
-
-        public int DeadLetters { get; set; }
-
-        /// <summary>The due time by the newest checkpoint, and how far the log after it has been searched.</summary>
-        public (DateTimeOffset CheckpointedAt, long? UnixMs, long ScannedUpTo) Due { get; set; } =
-            (checkpoints.Newest.Received, checkpoints.Newest.DueUnixMs, 0);
-
-        public UnfinishedMessageScanner? Scanner { get; set; }
-
-        public DateTimeOffset? StartFrom { get; } = checkpoints.StartFrom;
     }
 
     private sealed class LocalGroupMemberRegistration(

@@ -17,7 +17,7 @@ internal static class JobCopies
     /// Returns the topic of a message that any group keeps as a dead letter or as a postponed message; otherwise null.
     /// </summary>
     public static async Task<string?> FindTopicAsync(Flood flood, MessageId id) =>
-        (await FindAsync(flood, await flood.Services.Catalog.AllAsync().ConfigureAwait(false), id)
+        (await FindAsync(flood, await flood.Services.Ledger.AllAsync().ConfigureAwait(false), id)
             .ConfigureAwait(false))?.Value.Topic;
 
     /// <summary>

@@ -29,6 +29,8 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
     /// <summary>The messages that have a replicated dead letter, even if they are finished.</summary>
     public IReadOnlyCollection<MessageId> DeadLetterIds => _deadLetters.Keys;
 
+    public IReadOnlyCollection<MessageId> MirrorIds => _mirrors.Keys;
+
     public IEnumerable<DeadLetterDto> DeadLetters =>
         _deadLetters.Values.Where(dead => !Finished.Contains(dead.Id, dead.SequenceId));
 
@@ -41,7 +43,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
     public static async Task<IReadOnlyCollection<NonMemberGroupSnapshot>> LoadAsync(Flood flood, string? keyHash)
     {
         var groups = new Dictionary<(string?, string), NonMemberGroupSnapshot>();
-        var values = (await GroupValueDto.ReadAllAsync(flood).ConfigureAwait(false))
+        var values = (await flood.Services.Ledger.ReadAsync().ConfigureAwait(false)).All
             .Where(value => keyHash is null || ConsumerGroupKeyFormat.HashIn(value.Key!) == keyHash).ToList();
         var checkpointed = GroupProgress.Load(values);
         foreach (var message in values)
@@ -63,6 +65,18 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
         // Omit a group that has only mirrors, because those outlive its deletion.
         return [.. groups.Values.Where(
             group => group.Checkpoints.Count + group._deadLetters.Count > 0 || group.Pause is not null)];
+    }
+
+    /// <summary>Returns the unfinished messages that this node has now, in batches, except dead letters.</summary>
+    public async IAsyncEnumerable<List<(MessageId Id, MessageId SequenceId)>> ReadUnfinishedAsync(Flood flood)
+    {
+        var logEnd = await flood.Invoke(node => node.State.Log.Next).ConfigureAwait(false);
+        for (var scanner = CreateScanner(start: 0); scanner.Tracker.Oldest < logEnd;)
+        {
+            await UnfinishedMessageScanner.AdvanceAsync(flood, [scanner], logEnd).ConfigureAwait(false);
+            yield return scanner.Tracker.SkipBatch();
+        }
+        yield return [.. _mirrors.Select(mirror => (mirror.Key, mirror.Value))];
     }
 
     public async Task<GroupStatus> ToStatusAsync(
@@ -138,21 +152,18 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
         var (next, lag, oldest) = counts.TryGetValue(Id, out var known) && known.Version == _version
             ? (known.Next, known.Lag, known.Oldest) : default;
         var logEnd = await flood.Invoke(node => node.State.Log.Next).WaitAsync(cancellation).ConfigureAwait(false);
-        var scanner = new UnfinishedMessageScanner(topic, name, next)
-        {
-            IsDone = IsDoneOrReplicated, StartFrom = StartFrom,
-        };
-        while (scanner.Oldest < logEnd)
+        var scanner = CreateScanner(next);
+        while (scanner.Tracker.Oldest < logEnd)
         {
             await UnfinishedMessageScanner.AdvanceAsync(flood, [scanner], logEnd, cancellation).ConfigureAwait(false);
-            if (oldest is null && scanner.Oldest < logEnd)
+            if (oldest is null && scanner.Tracker.Oldest < logEnd)
             {
-                var range = new FloodRange { From = scanner.Oldest, Before = logEnd, Topic = topic };
+                var range = new FloodRange { From = scanner.Tracker.Oldest, Before = logEnd, Topic = topic };
                 var first = await flood.ReadAsync(range, cancellation).FirstOrDefaultAsync(cancellation)
                     .ConfigureAwait(false);
                 oldest = first?.Received.AddSeconds(-first.AgeOnArrival.Seconds);
             }
-            lag += scanner.SkipBatch();
+            lag += scanner.Tracker.SkipBatch().Count;
         }
         counts[Id] = new CachedGroupLag(_version, logEnd, lag, oldest);
         // Mirrors are counted separately, because retention may have deleted their messages from the log.
@@ -161,13 +172,16 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
         if (lag > 0 && flood.Services.Retention.DueTimes?.TryGetValue((topic, name), out var dueUnixMs) == true)
             oldest = GroupProgress.TimeIfPast(dueUnixMs, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         return (lag, oldest);
-
-        bool IsDoneOrReplicated(MessageId id, MessageId sequenceId) =>
-            IsDone(id, sequenceId) || _mirrors.ContainsKey(id);
-
-        bool IsDone(MessageId id, MessageId sequenceId) =>
-            Finished.Contains(id, sequenceId) || _deadLetters.ContainsKey(id);
     }
+
+    private UnfinishedMessageScanner CreateScanner(long start) => new(topic!, name, start)
+    {
+        StartFrom = StartFrom,
+        Tracker = { IsDone = (id, sequenceId) => IsDone(id, sequenceId) || _mirrors.ContainsKey(id) },
+    };
+
+    private bool IsDone(MessageId id, MessageId sequenceId) =>
+        Finished.Contains(id, sequenceId) || _deadLetters.ContainsKey(id);
 
     private readonly record struct CachedGroupLag(int Version, long Next, long Lag, DateTimeOffset? Oldest);
 

@@ -66,7 +66,7 @@ internal sealed class GroupValueRouter
     {
         if (vote.IsRemoval || vote.IsOwn) return null;
         // A vote that names no group goes to one member, which reports it as invalid.
-        return GroupMessageCodec.NameIn(vote.Body.Span) is { } name
+        return ConsumerGroupKeyFormat.GroupIdIn(vote.Body.Span) is { } name
             ? _members.GetValueOrDefault(name) : _members.FirstOrDefault().Value;
     }
 

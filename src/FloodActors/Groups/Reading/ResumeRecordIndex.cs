@@ -58,7 +58,7 @@ internal sealed class ResumeRecordIndex
         };
         await foreach (var message in flood.ReadAsync(own).ConfigureAwait(false))
         {
-            if (GroupMessageCodec.NameIn(message.Body.Span) is not { } name
+            if (ConsumerGroupKeyFormat.GroupIdIn(message.Body.Span) is not { } name
                 || _last.GetValueOrDefault(name).Position > message.Position) continue;
             try
             {

@@ -31,25 +31,6 @@ internal static class GroupMessageCodec
         }
     }
 
-    /// <summary>
-    /// Returns the group that a record or vote names, or null if it names none. Members write the name first, so the
-    /// rest is not read.
-    /// </summary>
-    public static string? NameIn(ReadOnlySpan<byte> json)
-    {
-        var reader = new Utf8JsonReader(json);
-        try
-        {
-            for (reader.Read(); reader.Read() && reader.TokenType == JsonTokenType.PropertyName; reader.Skip())
-                if (reader.ValueTextEquals("name"u8) && reader.Read()) return reader.GetString();
-            return null;
-        }
-        catch (Exception e) when (e is JsonException or InvalidOperationException)
-        {
-            return null;
-        }
-    }
-
     /// <summary>Returns the record's payload, or null if it has none that this release knows.</summary>
     /// <exception cref="InvalidDataException">The record is malformed.</exception>
     public static GroupMessage? Decode(GroupMessageDto record)

@@ -14,6 +14,12 @@ internal sealed class GroupProgress
 
     public List<CheckpointDto> Checkpoints { get; } = [];
 
+    /// <summary>The members whose checkpoints this node has written.</summary>
+    public HashSet<ulong> OwnMembers { get; } = [];
+
+    /// <summary>The longest TTL of a checkpoint.</summary>
+    public TimeSpan Lifetime { get; private set; }
+
     public MessageIdRangeSet Finished { get; } = new();
 
     /// <summary>The earliest start time of any member; null if a member may start with the oldest message.</summary>
@@ -52,6 +58,8 @@ internal sealed class GroupProgress
         GroupMessageCodec.Require(checkpoint is not null, "the value has no checkpoint");
         Finished.UnionWith(MessageIdRangeSet.Decode(checkpoint.Finished));
         Checkpoints.Add(checkpoint);
+        if (value.IsOwn) OwnMembers.Add(checkpoint.Member);
+        if (!(value.Lifetime <= Lifetime)) Lifetime = value.Lifetime ?? TimeSpan.MaxValue;
         if (value.Received > Newest.Received) Newest = (value.Received, checkpoint.DueUnixMs);
     }
 

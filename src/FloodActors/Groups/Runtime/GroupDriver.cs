@@ -143,7 +143,7 @@ internal sealed class GroupDriver(
         // The offset may have passed postponed messages. Moving it back would report their part of the log as lost.
         // After a kill, the checkpoint can also point to finished messages that retention has deleted.
         // A group that is new to this store has lost nothing before the start of the log.
-        var first = node.State.StoredLog.First;
+        var first = node.State.StoredLog.Oldest;
         var passed = copies.HasCopiedPostponed ? long.MaxValue : first;
         position = Math.Max(position, Math.Min(passed, durable.PositionOf(name, topic, ifUnknown: first)));
         return durable.SetOffset(name, topic, position, isGroup: true);

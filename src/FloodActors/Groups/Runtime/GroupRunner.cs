@@ -88,7 +88,8 @@ internal sealed class GroupRunner
         {
             HeartbeatTimeoutMs = (long)flood.Settings.PeerTimeout.TotalMilliseconds,
             KeepForMs = (long)flood.Settings.StoreKeepFor.TotalMilliseconds,
-            KeepUnhandledMs = (long)flood.Settings.StoreKeepUnhandled.TotalMilliseconds,
+            KeepUnhandledMs = flood.Settings.StoreKeepUnhandled < FloodSettings.Forever
+                ? (long)flood.Settings.StoreKeepUnhandled.TotalMilliseconds : long.MaxValue,
             KeepBytes = flood.Settings.StoreKeepBytes,
             ReadAheadBytes = Math.Min(
                 GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReadAheadHeapDivisor, GroupTimeouts.MaxReadAheadBytes),

@@ -21,7 +21,7 @@ public sealed class SharedReadingTests : InFolder
     [InlineData("""["name","a/b"]""", null)]
     [InlineData("", null)]
     public void Record_is_routed_by_its_top_level_name(string json, string? name) =>
-        Assert.Equal(name, GroupMessageCodec.NameIn(Encoding.UTF8.GetBytes(json)));
+        Assert.Equal(name, ConsumerGroupKeyFormat.GroupIdIn(Encoding.UTF8.GetBytes(json)));
 
     [Fact]
     public async Task Resuming_member_and_new_member_each_get_their_own_jobs_from_one_pass()

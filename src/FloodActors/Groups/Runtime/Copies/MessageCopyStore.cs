@@ -118,7 +118,7 @@ internal sealed partial class MessageCopyStore(
         {
             await Task.Delay(PollInterval, ended).ConfigureAwait(false);
             if (!_postponed.IsEmpty)
-                LogStart = await flood.Invoke(node => node.State.StoredLog.First).ConfigureAwait(false);
+                LogStart = await flood.Invoke(node => node.State.StoredLog.Oldest).ConfigureAwait(false);
             if (_copyPositions.IsEmpty) continue;
             Post(FindRequestsAsync);
             await DrainAsync().WaitAsync(ended).ConfigureAwait(false);

@@ -1,0 +1,96 @@
+using System.Collections.Concurrent;
+using FloodActors.Groups.Records;
+using FloodActors.Retention;
+
+namespace FloodActors.Groups.Ledger;
+
+/// <summary>
+/// What this node knows about the flood's consumer groups, with or without a member of its own: which groups a topic
+/// has, what each has finished, and of which messages it keeps a copy. Retention, job states and the outbox all ask it.
+/// </summary>
+internal sealed class GroupLedger(Flood flood)
+{
+    /// <summary>
+    /// How long a lookup of a job uses the cached values. They are then rarely far behind, because even a busy group
+    /// writes only about one checkpoint a second.
+    /// </summary>
+    private const long MaxAgeMs = 250;
+
+    private readonly ConcurrentDictionary<(string? Topic, string Group), bool> _declared = new();
+    private readonly SemaphoreSlim _creating = new(1);
+    private volatile Reading _latest = new(new GroupValues(keyChanges: -1, []), At: long.MinValue / 2);
+
+    /// <summary>Lists the group of a job that <c>AddFloodJob</c> registers, even before the group exists.</summary>
+    public void DeclareJob(string name) => _declared[(JobTopics.Of(name), name)] = true;
+
+    /// <summary>Returns the groups' values. They are parsed again only if a key has changed.</summary>
+    /// <param name="maxAgeMs">The age up to which an earlier result suffices.</param>
+    public async ValueTask<GroupValues> ReadAsync(long maxAgeMs = 0)
+    {
+        var (known, now) = (_latest, Environment.TickCount64);
+        if (now - known.At < maxAgeMs) return known.Values;
+        var (changes, values) = await flood.Invoke(node => (
+            node.State.Keys.Changes,
+            node.State.Keys.Changes == known.Values.KeyChanges ? null
+                : node.State.Keys.HasSeenGroups ? node.State.Keys.Latest(ConsumerGroupKeyFormat.Topic) : []))
+            .ConfigureAwait(false);
+        return (_latest = new(values is null ? known.Values : new(changes, values), now)).Values;
+    }
+
+    /// <summary>False while the application or a member is starting, because a group may not exist yet.</summary>
+    public async Task<bool> HasAllGroupsAsync() =>
+        !await flood.Invoke(node => node.State.Subscribers.Positions.IsStarting).ConfigureAwait(false)
+        && !flood.Services.Members.IsAnyStarting();
+
+    /// <summary>Describes each backlog that needs an operator before its topic refuses messages.</summary>
+    public Task<List<string>> DescribeLargeBacklogsAsync() => flood.Invoke(node => node.State.Backlogs.All
+        .Where(backlog => backlog.Usage >= GroupBacklogs.NearlyFull).Select(backlog => backlog.Describe()).ToList());
+
+    public async Task<IEnumerable<(string Topic, string Group)>> AllAsync() =>
+        GroupsIn(await ReadAsync(MaxAgeMs).ConfigureAwait(false)).Where(key => key.Topic is not null).Distinct()
+            .Select(key => (key.Topic!, key.Group));
+
+    /// <summary>Returns the progress of each consumer group of a topic, keyed by the group's name.</summary>
+    public async Task<Dictionary<string, GroupProgress>> GroupsOfAsync(string topic)
+    {
+        var groups = GroupsOf(await ReadAsync(MaxAgeMs).ConfigureAwait(false));
+        if (groups.Count == 0) groups = GroupsOf(await ReadAsync().ConfigureAwait(false));
+        if (groups.Count == 0 && JobTopics.NameIn(topic) is { } job) groups[job] = new();
+        return groups;
+
+        Dictionary<string, GroupProgress> GroupsOf(GroupValues values) => GroupsIn(values)
+            .Where(key => key.Topic == topic).Distinct()
+            .ToDictionary(key => key.Group, key => values.Progress.GetValueOrDefault(key) ?? new());
+    }
+
+    /// <summary>
+    /// Creates the group of a job's topic unless it exists, so that every store keeps the job until a worker has run
+    /// it. Does nothing for another topic.
+    /// </summary>
+    public Task EnsureJobGroupAsync(string topic) =>
+        JobTopics.NameIn(topic) is { Length: > 0 } job && !flood.Services.Retention.Protects(topic, job)
+            ? EnsureGroupAsync(topic, job) : Task.CompletedTask;
+
+    /// <summary>Creates a group unless it exists. It does not repeat what it had finished before a deletion.</summary>
+    public async Task EnsureGroupAsync(string topic, string group)
+    {
+        await _creating.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            var values = await ReadAsync().ConfigureAwait(false);
+            if (values.Progress.ContainsKey((topic, group))) return;
+            await flood.Services.Administration(topic, group)
+                .WriteCheckpointAsync(values.FinishedAtDeletion(topic, group), startFrom: null).ConfigureAwait(false);
+        }
+        finally
+        {
+            _creating.Release();
+        }
+    }
+
+    private IEnumerable<(string? Topic, string Group)> GroupsIn(GroupValues values) => values.Progress.Keys
+        .Concat(_declared.Keys)
+        .Concat(flood.Services.Retention.LocalGroups.Select(key => ((string?)key.Topic, key.Group)));
+
+    private sealed record Reading(GroupValues Values, long At);
+}
