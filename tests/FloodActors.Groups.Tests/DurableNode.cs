@@ -22,6 +22,8 @@ internal sealed class DurableNode(string name, string folder, params string[] pe
 
     public TimeSpan KeepFor { get; init; } = TimeSpan.FromDays(7);
 
+    public TimeSpan? KeepUnhandled { get; init; }
+
     public int? MaxMessageSize { get; init; }
 
     public string[] Topics { get; init; } = [];
@@ -62,6 +64,7 @@ internal sealed class DurableNode(string name, string folder, params string[] pe
             NodeName = name, StorePath = Path.Combine(folder, $"{name}.db"), MessageId = IdMode,
             Peers = peers, Validator = Validator, MaxMessageSize = MaxMessageSize ?? settings.MaxMessageSize,
             StoreKeepBytes = KeepBytes, StoreKeepFor = KeepFor, Trace = IsTraced, Topics = Topics,
+            StoreKeepUnhandled = KeepUnhandled ?? settings.StoreKeepUnhandled,
         }));
         return this;
     }

@@ -140,8 +140,7 @@ internal sealed class KeptMessages(
     /// </summary>
     public bool Expire(long next, long budget, RetentionClock clock)
     {
-        var limit = setup.KeepUnhandled > setup.KeepFor ? setup.KeepUnhandled : setup.KeepFor;
-        while (Oldest is { } row && (clock.AgeOf(row.End - 1).Ticks + PriorAgeOf(row) > limit.Ticks))
+        while (FindExpired(clock) is { } row)
         {
             if (budget <= 0) return false;
             budget -= Math.Max(row.Bytes, MinRowCost);
@@ -150,6 +149,10 @@ internal sealed class KeptMessages(
         }
         return true;
     }
+
+    public MessageRow? FindExpired(RetentionClock clock) => Oldest is { } row
+        && clock.AgeOf(row.End - 1).Ticks + PriorAgeOf(row) > Math.Max(setup.KeepFor.Ticks, setup.KeepUnhandled.Ticks)
+            ? row : null;
 
     /// <summary>Returns how long other stores had kept a row's newest message before this one copied it.</summary>
     public long PriorAgeOf(in MessageRow row)

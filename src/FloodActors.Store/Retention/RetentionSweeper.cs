@@ -216,7 +216,7 @@ internal sealed partial class RetentionSweeper(
 
     /// <summary>True if <see cref="FreeSpace"/> would free space.</summary>
     public bool CanFreeSpace => _freePages.Number() > VacuumPagesPerWrite || IsFirstEligible() || Kept.NeedsReview
-        || (Kept.MayEvict && MustEvict());
+        || Kept.FindExpired(_retentionClock!) is not null || (Kept.MayEvict && MustEvict());
 
     /// <summary>
     /// Deletes a few message rows that are past retention, and returns free pages to the file system.
@@ -266,9 +266,10 @@ internal sealed partial class RetentionSweeper(
     private bool DeleteOld(long next, int max, bool includesCopies)
     {
         var (before, budget) = ((_first.First, Kept.Count), (long)max * MessageTable.GroupBytes);
-        var isReviewed = Kept.Review(next, budget);
-        var isDone = PassOld(next, max) && (!includesCopies || DeleteOldCopies(next, max)) && isReviewed
-            && Kept.Expire(next, budget, _retentionClock!) && Kept.Evict(next, budget, MustEvict);
+        var isDone = Kept.Review(next, budget);
+        isDone &= PassOld(next, max) && (!includesCopies || DeleteOldCopies(next, max));
+        isDone &= Kept.Expire(next, budget, _retentionClock!);
+        isDone = isDone && Kept.Evict(next, budget, MustEvict);
         Kept.Save();
         if (before == (_first.First, Kept.Count)) return isDone;
         var oldest = (Kept.Oldest ?? _first).First;

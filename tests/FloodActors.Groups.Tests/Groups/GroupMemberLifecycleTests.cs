@@ -76,10 +76,13 @@ public sealed class GroupMemberLifecycleTests : InFolder
 
     [Fact]
     [Trait("Tier", "Integration")]
-    public async Task Messages_that_retention_deleted_unhandled_are_counted_and_block_nothing()
+    public async Task Messages_that_expire_unhandled_are_counted_and_block_nothing()
     {
         const int Orders = 20_050; // more than the window holds
-        await using var node = new DurableNode("one", Folder) { KeepBytes = 1 << 20 }.Start();
+        await using var node = new DurableNode("one", Folder)
+        {
+            KeepFor = TimeSpan.FromMinutes(1), KeepUnhandled = TimeSpan.Zero,
+        }.Start();
         var (read, last) = (0, -1);
         var release = new TaskCompletionSource();
         await node.Orders.ConsumeAsync(
@@ -102,8 +105,8 @@ public sealed class GroupMemberLifecycleTests : InFolder
         await Eventually.Holds(() => read >= 20_000, "the prefetch buffer is full");
 
         var others = node.Flood.Topic<byte[]>("others");
-        while (await node.Orders.ReadAsync().AnyAsync())
-            Assert.IsType<Appended>(await others.AppendAsync(new byte[60_000], DurabilityLevel.OnDisk));
+        for (var i = 0; i < 2_000; i++) await others.PublishAsync([]);
+        await node.WhenRetentionHasDeletedOrdersAsync();
         await node.Orders.AppendAsync(new Order(Orders, ""));
         release.SetResult();
         await Eventually.Holds(() => last == Orders, "the last order is handled");

@@ -34,7 +34,7 @@ public enum Faults : long
     /// <summary>Retention deletes every old message that the consumer group no longer needs.</summary>
     Retention = 1 << 8,
 
-    /// <summary>A store deletes unhandled messages, as with <c>keep-bytes</c>.</summary>
+    /// <summary>A store deletes unhandled messages, as with <c>keep-unhandled</c>.</summary>
     Overflow = 1 << 9,
 
     /// <summary>An initial sync takes longer than every time-out.</summary>
@@ -138,6 +138,9 @@ public enum Faults : long
     /// and the group keeps only a few dead letters.
     /// </summary>
     RecurringPolicy = 1L << 36,
+
+    /// <summary>Unrelated traffic fills the stores every few seconds, and a large backlog is refused.</summary>
+    SmallStores = 1L << 37,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.
@@ -157,6 +160,8 @@ public enum InjectedGroupDefect
     AttemptsAreDropped,
     FreezesAreHidden,
     RetentionIgnoresOffset,
+    RetentionStopsAtOffset,
+    RetentionDeletesRecords,
     AckHidesKeys,
     AgesAreIgnored,
     StartsAreNotAnnounced,

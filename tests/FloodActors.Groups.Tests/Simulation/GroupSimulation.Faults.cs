@@ -258,13 +258,7 @@ internal sealed partial class GroupSimulation
     /// </summary>
     private static long OldestOpen(SimStore store)
     {
-        var done = new MessageIdRangeSet();
-        foreach (var (value, _) in store.Values.Values)
-        {
-            if (value.Body is SimCheckpoint checkpoint) done.UnionWith(MessageIdRangeSet.Decode(checkpoint.Finished));
-            if (value.Body is SimDeadLetter dead) done.Add(dead.Job.Id);
-            if (value.Body is SimPostponed mirror) done.Add(mirror.Entry.Id);
-        }
+        var done = DoneByValues(store);
         foreach (var stored in store.Retained)
             if (stored.Message.Body is SimCoordinationRecord { Payload: WorkCompleted completed })
                 foreach (var id in completed.ContentIds) done.Add(id);
@@ -277,6 +271,19 @@ internal sealed partial class GroupSimulation
                 positions[job] = position;
         }
         return positions.Values.DefaultIfEmpty(store.Log.Count).Min();
+    }
+
+    /// <summary>Returns the jobs that a checkpoint has finished, or that have a replicated copy.</summary>
+    private static MessageIdRangeSet DoneByValues(SimStore store)
+    {
+        var done = new MessageIdRangeSet();
+        foreach (var (value, _) in store.Values.Values)
+        {
+            if (value.Body is SimCheckpoint checkpoint) done.UnionWith(MessageIdRangeSet.Decode(checkpoint.Finished));
+            if (value.Body is SimDeadLetter dead) done.Add(dead.Job.Id);
+            if (value.Body is SimPostponed mirror) done.Add(mirror.Entry.Id);
+        }
+        return done;
     }
 
     /// <summary>Destroys part of a store, and marks the jobs that have no copy left as allowed to be lost.</summary>

@@ -136,7 +136,8 @@ internal sealed partial class GroupSimulation
         for (var room = link is { IsSlow: true, SyncedAt: null } ? 4 : Random.Next(1, 40); room > 0
             && link.Cursor < store.Log.Count;)
         {
-            var message = store.Log[link.Cursor++].Message;
+            if (!store.Has(link.Cursor++)) continue;
+            var message = store.Log[link.Cursor - 1].Message;
             if (!link.To.Node.Store.Seen.Contains(message.Id)) room--;
             link.To.Ingest(message, link.From.Node);
         }

@@ -49,7 +49,8 @@ internal sealed partial class GroupSimulation
             WindowSize = Random.Next(2) == 0 && !Has(Faults.BadBatch) ? 12 : 20_000, CheckpointGraceMs = 8_000,
             HandoverGraceMs = mutation == InjectedGroupDefect.NoHandoverGrace ? 0 : 1_000,
             // A message without a mirror reaches an empty store only while a log has it.
-            KeepForMs = KeepForMs, KeepUnhandledMs = Has(Faults.LostStores) ? long.MaxValue : KeepForMs,
+            KeepForMs = KeepForMs,
+            KeepUnhandledMs = Has(Faults.LostStores | Faults.SmallStores) ? long.MaxValue : KeepForMs,
             KeepBytes = Has(Faults.RelocationLimits) ? 8 * Random.Next(5, 40) * SimProcess.CopyBytes : long.MaxValue,
         };
         if (Has(Faults.MassRejection)) _timeouts = _timeouts with { StallMs = 1_000 };
@@ -127,6 +128,7 @@ internal sealed partial class GroupSimulation
         if (Has(Faults.OperatorPause)) After(Random.NextInt64(1_000, FaultPeriodMs), PauseGroup);
         if (Has(Faults.JobCommands)) PlanJobCommands();
         if (Has(Faults.Retention)) After(1_000, ApplyRetention);
+        if (Has(Faults.SmallStores)) After(TrafficIntervalMs, FillAndSweepStores);
 
         RunUntil(() => Now > _lastFaultEndsAt, "the faults did not end");
         RunUntil(HasDrained, "the group did not drain");
@@ -230,7 +232,7 @@ internal sealed partial class GroupSimulation
 
     private SimWorkMessage? Publish(SimNode node, int key, SimHandlerBehavior kind, long durationMs = 0)
     {
-        if (node.Process is not { IsFrozen: false, IsLeaving: false } process) return null;
+        if (node.Process is not { IsFrozen: false, IsLeaving: false } process || IsRefused(process)) return null;
         var sequenceId = process.NextId();
         var id = Has(Faults.ContentIds) ? new((ulong)Random.NextInt64(), (ulong)Random.NextInt64()) : sequenceId;
         var job = new SimWorkMessage(_jobs.Count, id, key, kind)

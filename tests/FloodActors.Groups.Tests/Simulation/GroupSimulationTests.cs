@@ -77,6 +77,9 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Faults.JobCommands | Failures | Handlers,
         Faults.JobCommands | Faults.Quorum | Faults.BusyMembers | Failures,
         Faults.RecurringPolicy | Faults.Deployments | Faults.Hangs | Faults.Outages,
+        Faults.SmallStores | Faults.ScaleToZero | Faults.JobCommands,
+        Faults.SmallStores | Faults.OperatorPause | Faults.HotKey | Faults.Deployments | Faults.LostStores,
+        Faults.SmallStores | Faults.LongJobs | Faults.LongDelays | Faults.Kills,
         Faults.RecurringPolicy | Faults.JobCommands | Operations | Failures | Faults.Outages,
     ];
 
@@ -109,6 +112,26 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
             simulation.Run();
             return simulation.SharingViews.Count > 1;
         });
+
+    [Fact]
+    public void Schedules_reach_refusals_and_deletions_around_unfinished_jobs()
+    {
+        var runs = Enumerable.Range(0, 5).Select(
+            seed => new GroupSimulation(seed, Faults.SmallStores | Faults.HotKey | Faults.LongJobs)).ToList();
+        runs.ForEach(run => run.Run());
+        Assert.Contains(runs, run => run.RefusedJobs > 0);
+        Assert.Contains(runs, run => run.JobsDeletedAroundOthers > 0);
+    }
+
+    [Theory]
+    [InlineData(InjectedGroupDefect.RetentionIgnoresOffset, Faults.ScaleToZero, "deletes the accepted")]
+    [InlineData(InjectedGroupDefect.RetentionStopsAtOffset, Faults.LongJobs, "keeps the finished")]
+    [InlineData(InjectedGroupDefect.RetentionDeletesRecords, Faults.ScaleToZero | Faults.JobCommands, "cancellation")]
+    public void Small_stores_reveal_wrong_retention(InjectedGroupDefect mutation, Faults faults, string violation) =>
+        Assert.Contains(
+            Enumerable.Range(0, 100),
+            seed => ViolationOf(new GroupSimulation(seed, faults | Faults.SmallStores, mutation))
+                ?.Contains(violation, StringComparison.Ordinal) == true);
 
     [Fact]
     public void Member_with_a_slow_clock_shares_work_between_the_moves_of_the_others() =>

@@ -152,12 +152,17 @@ internal sealed class SimStore
     /// <summary>The log position from which the node's group member still needs messages.</summary>
     public long? RetainFrom { get; set; }
 
-    public IEnumerable<StoredMessage> Retained => Log.Skip(First);
+    /// <summary>The positions after <see cref="First"/> that retention has deleted around unfinished jobs.</summary>
+    public HashSet<int> Deleted { get; private init; } = [];
+
+    public IEnumerable<StoredMessage> Retained => Log.Where((_, position) => Has(position));
+
+    public bool Has(long position) => position >= First && !Deleted.Contains((int)position);
 
     public SimStore Snapshot() => new()
     {
         Log = [.. Log], First = First, Synced = Log.Count, Seen = [.. Seen], Values = new(Values),
-        DeadLetters = new(DeadLetters), Postponed = new(Postponed), RetainFrom = RetainFrom,
+        DeadLetters = new(DeadLetters), Postponed = new(Postponed), RetainFrom = RetainFrom, Deleted = [.. Deleted],
     };
 
     public bool Holds(SimWorkMessage job) => Retained.Any(stored => stored.Job == job)

@@ -97,7 +97,7 @@ internal sealed partial class SimProcess : IGroupDriver
     {
         var job = _world.JobOf(copy.Id);
         var hasCopy = Store.DeadLetters.TryGetValue(copy.Id, out var existing);
-        if (!hasCopy && copy.Payload is null && !(copy.Position >= Store.First)
+        if (!hasCopy && copy.Payload is null && !Store.Has(copy.Position ?? -1)
             && !Store.Postponed.ContainsKey(copy.Id))
         {
             Enter(member => member.OnDeadLetterMissing(copy.Id, isStoreFailing: false));

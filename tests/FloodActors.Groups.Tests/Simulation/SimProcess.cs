@@ -94,7 +94,7 @@ internal sealed partial class SimProcess
         if (last is not null)
         {
             member.Resume(last.Author.Id, last.ResumePosition, last.IsCheckpointed || IsOldRelease);
-            if (last.ViewPosition >= Store.First && last.ViewPosition < member.Head) PassRecord((int)last.ViewPosition);
+            if (Store.Has(last.ViewPosition) && last.ViewPosition < member.Head) PassRecord((int)last.ViewPosition);
         }
         RestorePostponed();
         Store.RetainFrom = member.Head;
@@ -209,6 +209,7 @@ internal sealed partial class SimProcess
         {
             for (var position = Math.Max((int)member.Head, Store.First); position < Store.Log.Count; position++)
             {
+                if (!Store.Has(position)) continue;
                 member.OnLogEntry(EntryAt(position));
                 PassRecord(position);
             }
@@ -230,7 +231,7 @@ internal sealed partial class SimProcess
     {
         var (entries, position) = (new List<LogEntry>(), Math.Min(Math.Max(from, Store.First), before));
         for (; position < before && entries.Count < maxCount; position++)
-            if (EntryAt(position) is { Payload: not null } entry) entries.Add(entry);
+            if (Store.Has(position) && EntryAt(position) is { Payload: not null } entry) entries.Add(entry);
         Enter(member => member.OnBacklog(entries, position));
     }
 

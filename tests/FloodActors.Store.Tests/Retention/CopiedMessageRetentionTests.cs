@@ -61,7 +61,9 @@ public sealed class CopiedMessageRetentionTests : StoreTestBase
         using var store = SqliteStore.Open(WeekLong);
         Copy(store, "other", ageDays: [firstAgeDays]);
         Copy(store, "jobs", ageDays: [10, 0]);
-        _clock.Pass(s_day);
+        _clock.Pass(s_day / 12);
+        store.Write(new WriteBatch { At = _clock.Now });
+        _clock.Pass(s_day * 11 / 12);
         store.Write(new WriteBatch { At = _clock.Now });
         store.Write(new WriteBatch { At = _clock.Now, Subscribers = [new("$group:billing", "jobs", 0, 0, 1)] });
 

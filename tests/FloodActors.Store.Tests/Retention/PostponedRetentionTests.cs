@@ -11,7 +11,7 @@ public sealed class PostponedRetentionTests : StoreTestBase
     private readonly SampleData _data = new(1);
 
     [Fact]
-    public void Log_is_deleted_after_keep_for_and_the_copies_last_until_the_offset_passes_them()
+    public void Postponed_messages_outlive_keep_unhandled_as_copies_until_the_offset_passes_them()
     {
         var setup = Setup with { Recent = Row, KeepFor = TimeSpan.FromHours(1), KeepUnhandled = TimeSpan.FromDays(30) };
         using (var store = SqliteStore.Open(setup))
@@ -60,7 +60,7 @@ public sealed class PostponedRetentionTests : StoreTestBase
     }
 
     [Theory]
-    [InlineData("$group:send", 0, Row, 9), InlineData("send", DurableSubscriptions.GroupKeyChange, Row, 9)]
+    [InlineData("$group:send", 0, Row + 1, 9), InlineData("send", DurableSubscriptions.GroupKeyChange, Row + 1, 9)]
     [InlineData("$group:other", 0, 2 * Row, 0), InlineData("send", 0, 2 * Row, 0)]
     public void Relocations_are_kept_until_keep_unhandled_only_for_their_own_group(
         string name, long keyChange, long first, long missed)
@@ -80,9 +80,9 @@ public sealed class PostponedRetentionTests : StoreTestBase
             });
         }
 
-        Assert.Equal(first, Age(store, days: 1).First);
+        Assert.Equal(first, Age(store, days: 1).Oldest);
         var expired = Age(store, days: 30);
-        Assert.Equal((2 * Row, missed), (expired.First, expired.Missed!.Sum(one => one.Count)));
+        Assert.Equal((2 * Row, missed), (expired.Oldest, expired.Missed!.Sum(one => one.Count)));
     }
 
     private static List<long> CopiesBefore(IMessageStore store, long before)

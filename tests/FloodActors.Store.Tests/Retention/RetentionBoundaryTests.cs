@@ -40,10 +40,10 @@ public sealed class RetentionBoundaryTests : StoreTestBase
     }
 
     [Theory]
-    [InlineData(null, 19, 10, 21), InlineData(null, 20, 20, 20)]
-    [InlineData("even", 18, 10, 11), InlineData("even", 19, 20, 10), InlineData("odd", 19, 10, 11)]
+    [InlineData(null, 19, 19, 21), InlineData(null, 20, 20, 20)]
+    [InlineData("even", 18, 18, 11), InlineData("even", 19, 20, 10), InlineData("odd", 19, 19, 11)]
     [InlineData("unused", 0, 40, 0)]
-    public void Row_with_an_unhandled_message_is_kept_longer_and_then_reported_as_missed(
+    public void Unhandled_message_is_kept_longer_and_then_reported_as_missed(
         string? topic, long offset, long first, long missed)
     {
         using var disk = SqliteStore.Open(OneHour);
@@ -51,25 +51,25 @@ public sealed class RetentionBoundaryTests : StoreTestBase
         SaveOffset(disk, topic, offset);
 
         var state = Age(disk, days: 1);
-        Assert.Equal((first, 0), (state.First, state.Missed!.Count));
+        Assert.Equal((first, 0), (state.Oldest, state.Missed!.Count));
         state = Age(disk, days: 11);
         SubscriptionMissedMessageCount[] expected = missed > 0 ? [new("billing", topic, missed)] : [];
-        Assert.Equal(4 * Row, state.First);
+        Assert.Equal(4 * Row, state.Oldest);
         Assert.Equal(expected, state.Missed);
         Assert.Equal(expected, disk.Load().Missed);
     }
 
     [Theory]
     [InlineData(null), InlineData("odd")]
-    public void Expired_row_is_deleted_as_soon_as_its_last_message_is_handled(string? topic)
+    public void Expired_message_is_deleted_as_soon_as_it_is_handled(string? topic)
     {
         using var disk = SqliteStore.Open(OneHour);
         WriteRows(disk, 3);
         SaveOffset(disk, topic, 0);
         Age(disk, days: 1);
 
-        Assert.Equal(0, SaveOffset(disk, topic, Row - 1).First);
-        Assert.Equal(Row, SaveOffset(disk, topic, Row).First);
+        Assert.Equal(Row - 1, SaveOffset(disk, topic, Row - 1).Oldest);
+        Assert.Equal(Row + 1, SaveOffset(disk, topic, Row + 1).Oldest);
     }
 
     [Fact]

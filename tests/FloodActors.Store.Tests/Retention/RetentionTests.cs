@@ -202,8 +202,8 @@ public sealed class RetentionTests : StoreTestBase
         }
         var late = WriteNow(disk, made.Message(10_000, size: (int)free + 50_000));
 
-        Assert.Equal(early.First, Assert.Single(early.Missed!).Count);
-        Assert.Equal(late.First - early.First, late.Missed!.Sum(missed => missed.Count));
+        Assert.Equal(early.Oldest, Assert.Single(early.Missed!).Count);
+        Assert.Equal(late.Oldest - early.Oldest, late.Missed!.Sum(missed => missed.Count));
     }
 
     [Fact, Trait("Tier", "Integration")]

@@ -84,12 +84,13 @@ internal sealed class GroupRunner
         CancellationToken cancellation, GroupTimeouts? timeouts = null)
     {
         cancellation.ThrowIfCancellationRequested();
+        var expires = flood.Settings.StoreKeepUnhandled < FloodSettings.Forever;
         timeouts ??= new GroupTimeouts
         {
             HeartbeatTimeoutMs = (long)flood.Settings.PeerTimeout.TotalMilliseconds,
-            KeepForMs = (long)flood.Settings.StoreKeepFor.TotalMilliseconds,
-            KeepUnhandledMs = flood.Settings.StoreKeepUnhandled < FloodSettings.Forever
-                ? (long)flood.Settings.StoreKeepUnhandled.TotalMilliseconds : long.MaxValue,
+            // Unless messages expire, the log keeps a postponed one, which then needs no mirror or relocation.
+            KeepForMs = expires ? (long)flood.Settings.StoreKeepFor.TotalMilliseconds : long.MaxValue,
+            KeepUnhandledMs = expires ? (long)flood.Settings.StoreKeepUnhandled.TotalMilliseconds : long.MaxValue,
             KeepBytes = flood.Settings.StoreKeepBytes,
             ReadAheadBytes = Math.Min(
                 GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReadAheadHeapDivisor, GroupTimeouts.MaxReadAheadBytes),

@@ -80,7 +80,7 @@ internal sealed record GroupTimeouts
     /// </summary>
     public long StandbyMs { get; init; } = 30_000;
 
-    /// <summary>The store's <c>keep-for</c>.</summary>
+    /// <summary>The store's <c>keep-for</c>, if <c>keep-unhandled</c> is set.</summary>
     public long KeepForMs { get; init; } = long.MaxValue;
 
     /// <summary>The store's <c>keep-unhandled</c>.</summary>

@@ -17,7 +17,7 @@ public sealed class PostponedJobDueTimeTests : PostponedJobTestBase
             await node.Orders.PublishAsync(new Order(1, ""));
             await using (await node.Orders.ConsumeAsync("send", Postpone(TimeSpan.FromSeconds(5))))
                 await Eventually.Holds(() => Postponed > 0, "the job is postponed");
-            await FillStoreAsync(node);
+            await ExpireJobsAsync(node);
         }
         store.Open();
         using var damage = new SqliteCommand("UPDATE postponed SET state = substr(state, 1, 20)", store);

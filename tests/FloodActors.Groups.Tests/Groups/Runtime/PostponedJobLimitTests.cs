@@ -9,7 +9,7 @@ public sealed class PostponedJobLimitTests : PostponedJobTestBase
     {
         // The quota of 2 MiB holds only one of the large jobs, as a dead letter or as a mirror.
         var large = new string('x', 900_000);
-        await using var node = new DurableNode("one", Folder).Start();
+        await using var node = new DurableNode("one", Folder) { KeepUnhandled = Month }.Start();
         await using var consumer = await node.Orders.ConsumeAsync(
             "send", job => job.Value.Number == 0 ? throw new DeadLetterException("bad") : Postpone(Quarter)(job));
         foreach (var job in new Order[] { new(0, large), new(1, large), new(2, "") })
@@ -79,7 +79,7 @@ public sealed class PostponedJobLimitTests : PostponedJobTestBase
         // The space for copies is 32 MiB, which these jobs exceed by two.
         const int Jobs = 70;
         var options = new ConsumerOptions<Order> { OrderingKey = isKeyed ? order => $"{order.Number % 2}" : null };
-        await using var node = new DurableNode("one", Folder) { KeepBytes = 128 << 20 }.Start();
+        await using var node = new DurableNode("one", Folder) { KeepBytes = 128 << 20, KeepUnhandled = Month }.Start();
         for (var number = 0; number < Jobs; number++)
             await node.Orders.PublishAsync(new Order(number, new string('x', 500_000)), OnDisk);
         await using (var first = await node.Orders.ConsumeAsync("send", Postpone(Quarter), options))

@@ -56,7 +56,7 @@ public sealed class PostponedJobRelocationTests : InFolder
 
     private DurableNode Start(string name, params string[] peers) => new DurableNode(name, Folder, peers)
     {
-        KeepFor = KeepFor, IdMode = MessageIdMode.Content,
+        KeepFor = KeepFor, KeepUnhandled = TimeSpan.FromDays(30), IdMode = MessageIdMode.Content,
         Configure = settings => settings with { Capacity = 1, CatchUpWindow = TimeSpan.Zero },
     }.Start();
 }

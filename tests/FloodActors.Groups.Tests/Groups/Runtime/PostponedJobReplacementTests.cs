@@ -67,7 +67,7 @@ public sealed class PostponedJobReplacementTests : PostponedJobTestBase
         // A member that stops writes its copies at once.
         await using (await node.Orders.ConsumeAsync("send", Postpone(TimeSpan.FromMinutes(30)), options))
             await Eventually.Holds(() => Postponed == Jobs, "the jobs are postponed");
-        await FillStoreAsync(node);
+        await ExpireJobsAsync(node);
         var consumer = await node.Orders.ConsumeAsync("send", AddTo(Handled), options);
         await using var replacement = Start("two", node.Address);
         await using var successor = await replacement.Orders.ConsumeAsync("send", AddTo(Handled), options);

@@ -20,7 +20,7 @@ public sealed class PostponedJobTests : PostponedJobTestBase
                 await node.Orders.PublishAsync(new Order(number, $"{number % 10}"));
             await using (await node.Orders.ConsumeAsync("send", Postpone(TimeSpan.FromSeconds(5)), keyed))
                 await Eventually.Holds(() => Postponed >= 11, "the first job of each key is postponed");
-            await FillStoreAsync(node);
+            await PassJobsAsync(node);
         }
 
         await using var restarted = Start("one");
@@ -67,7 +67,7 @@ public sealed class PostponedJobTests : PostponedJobTestBase
                 await node.Orders.PublishAsync(new Order(1, ""), OnDisk);
                 await Eventually.Holds(() => Postponed >= 2, "both have postponed the job");
             }
-            await FillStoreAsync(node);
+            await PassJobsAsync(node);
         }
 
         await using var restarted = Start("one");

@@ -3,7 +3,7 @@ using Akka.Event;
 
 namespace FloodActors.Groups.Tests;
 
-/// <summary>Tests the warnings about postponed jobs that hold back retention, because they cannot be moved.</summary>
+/// <summary>Tests the warnings about postponed jobs that may expire, because they cannot be moved.</summary>
 [Trait("Tier", "Integration")]
 public sealed class RelocationLimitTests : InFolder
 {
@@ -13,11 +13,14 @@ public sealed class RelocationLimitTests : InFolder
     public async Task Warning_names_the_setting_that_keeps_a_job_from_being_relocated()
     {
         // Both cases run at once, because each waits for three quarters of keep-for.
-        await using var smallMessages =
-            new DurableNode("small-messages", Folder) { KeepFor = KeepFor, MaxMessageSize = 2 << 20 }.Start();
-        await using var smallLog =
-            new DurableNode("small-log", Folder) { KeepFor = KeepFor, KeepBytes = 8 << 20 }.Start();
-
+        await using var smallMessages = new DurableNode("small-messages", Folder)
+        {
+            KeepFor = KeepFor, KeepUnhandled = TimeSpan.FromDays(30), MaxMessageSize = 2 << 20,
+        }.Start();
+        await using var smallLog = new DurableNode("small-log", Folder)
+        {
+            KeepFor = KeepFor, KeepUnhandled = TimeSpan.FromDays(30), KeepBytes = 8 << 20,
+        }.Start();
         var warnings = await Task.WhenAll(WarningForLargeJobAsync(smallMessages), WarningForLargeJobAsync(smallLog));
 
         Assert.Contains("flood.max-message-size", warnings[0]);
@@ -36,7 +39,7 @@ public sealed class RelocationLimitTests : InFolder
         while (true)
         {
             var text = $"{((Warning)await log.ReceiveAsync(Eventually.DefaultTimeout)).Message}";
-            if (text.Contains("back retention", StringComparison.Ordinal)) return text;
+            if (text.Contains("keep-unhandled", StringComparison.Ordinal)) return text;
         }
     }
 }

@@ -298,7 +298,7 @@ internal sealed class AttemptLifecycle(
         context.Report(
             GroupDiagnosticEventKind.MessageLost,
             $"Retention deleted message {item.Id} at position {item.Position} before it was handled. It is lost unless "
-            + "another member still has it. Raise flood.store.keep-bytes or flood.store.keep-unhandled");
+            + "another member still has it. Raise or remove flood.store.keep-unhandled");
         outcomes.DeadLetter(item.Id, GroupDeadLetterTracker.OwnerLacksMessage, attempts: 1);
         return null;
     }

@@ -40,8 +40,8 @@ internal sealed partial class PostponedMessageKeeper
     public void OnTooLargeToRelocate(MessageId id, string reason)
     {
         _copies.GetValueOrDefault(id)?.IsTooLargeToRelocate = true;
-        Warn($"The postponed message {id} is too large to be moved to the end of the log, so it holds back retention "
-            + $"for up to flood.store.keep-unhandled: {reason}");
+        Warn($"The postponed message {id} is too large to be moved to the end of the log, so the log keeps it only "
+            + $"for flood.store.keep-unhandled: {reason}");
     }
 
     private void Relocate(View view)
@@ -82,7 +82,7 @@ internal sealed partial class PostponedMessageKeeper
         if (Store!.CopiedBytes <= context.Timeouts.KeepBytes / 8) return true;
         if (_hasReportedSmallLog) return false;
         _hasReportedSmallLog = true;
-        Warn($"The group's postponed messages take {Store.CopiedBytes} bytes, and hold back retention for up to "
+        Warn($"The group's postponed messages take {Store.CopiedBytes} bytes, so the log keeps them only for "
             + "flood.store.keep-unhandled. Raise flood.store.keep-bytes to eight times that size");
         return false;
     }

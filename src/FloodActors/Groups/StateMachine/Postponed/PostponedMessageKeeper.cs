@@ -12,8 +12,8 @@ namespace FloodActors.Groups;
 /// <para>Keyed values have no order, so the mirrors of an ordering key carry a <see cref="WorkItem.Rank"/>. They also
 /// have a small quota. The owner relocates each message beyond it to the end of the log before <c>keep-for</c> ends.
 /// If retention still deletes such a message, an owner that lacks it dead-letters it when asked.</para>
-/// <para>When the space for copies is full, the owner dead-letters each further message whose remaining delay exceeds
-/// <c>keep-for</c>, that will be too old for the log when it is due, or that has left the log but is in memory.</para>
+/// <para>When the space for copies is full, the owner dead-letters each further message that will have passed
+/// <c>keep-unhandled</c> when it is due, or that has left the log but is in memory.</para>
 /// </remarks>
 internal sealed partial class PostponedMessageKeeper(
     GroupContext context, DeliveryAttemptTracker attempts, GroupDeadLetterTracker deadLetters,
@@ -201,8 +201,7 @@ internal sealed partial class PostponedMessageKeeper(
             || _copies.GetValueOrDefault(item.Id) is { IsSaved: true } or { Attempt: not null }) return false;
         // A message that has left the log can be saved only from memory.
         if (item.LogPosition < Store!.LogStart) return item.Payload is not null;
-        return remainingMs >= timeouts.KeepForMs
-            || dueUnixMs - item.ReceivedUnixMs >= Math.Max(timeouts.KeepForMs, timeouts.KeepUnhandledMs);
+        return dueUnixMs - item.ReceivedUnixMs >= Math.Max(timeouts.KeepForMs, timeouts.KeepUnhandledMs);
     }
 
     /// <summary>Updates the due times of one ordering key's messages, and copies or dead-letters them.</summary>

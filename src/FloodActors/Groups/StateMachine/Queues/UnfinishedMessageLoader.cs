@@ -214,10 +214,12 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         (_bufferedUpTo, _isBacklogRequested) = (next, false);
         _unbuffered = Math.Max(0, _unbuffered - entries.Count);
         if (_bufferedUpTo < Head || _unbuffered == 0) return;
-        context.Report(
-            GroupDiagnosticEventKind.MessageLost,
-            $"Retention deleted up to {_unbuffered} messages from this node's store before they were handled. "
-            + "Raise flood.store.keep-bytes or flood.store.keep-unhandled, or add members");
+        // Without that limit, retention has deleted only messages that the group had finished.
+        if (context.Timeouts.KeepUnhandledMs < long.MaxValue)
+            context.Report(
+                GroupDiagnosticEventKind.MessageLost,
+                $"Retention deleted up to {_unbuffered} messages from this node's store before they were handled. "
+                + "Raise or remove flood.store.keep-unhandled, or add members");
         _unbuffered = 0;
     }
 
