@@ -18,9 +18,9 @@ cd "$(dirname "$script")/.." || exit
 
 # The documentation has the tables of these sections only.
 documented=(documented-path replicas queries groups jobs idle-jobs job-status outbox kept-rows inbox
-  schedule)
+  schedule store retention)
 all_sections=("${documented[@]}" cold large throughput latency start-up ready-to-run backlog transport
-  store scaling signalr fusioncache mediator steady store-cost burst growth)
+  scaling signalr fusioncache mediator steady store-cost burst growth)
 
 # Prints a section's command: the project in bench/, followed by its arguments.
 command_of() {
@@ -54,6 +54,7 @@ command_of() {
       "--sizes 200 10000 --warm-up 5 --seconds 2 $fleet" ;;
     store-cost) echo "FloodActors.Benchmarks processes --systems flood-star --store $saturated" ;;
     store) echo "FloodActors.Benchmarks store --seconds 1.5 --replayed 500000 --runs $runs" ;;
+    retention) echo "FloodActors.Benchmarks retention --runs $runs" ;;
     scaling) echo "Scaling --runs $runs" ;;
     growth) echo "FloodActors.Benchmarks growth --runs $runs" ;;
     signalr | fusioncache | mediator) echo "Adapters $1 --runs $runs" ;;

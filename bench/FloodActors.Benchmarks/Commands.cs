@@ -78,6 +78,7 @@ internal static class Commands
         GrowthVerb(),
         DiskVerb(),
         StoreVerb(),
+        RetentionVerb(),
         MicroVerb(),
         StoreReaderVerb(),
     };
@@ -227,6 +228,23 @@ internal static class Commands
             var result = await new StoreComparisonCommand(options).Run(CommandLineOf(parsed));
             BenchmarkOutput.Write(
                 result, StoreComparisonCommand.Format(result), parsed.GetValue(s_json), parsed.GetValue(s_output));
+        });
+        return command;
+    }
+
+    private static Command RetentionVerb()
+    {
+        var folder = Value("--folder", "Folder for the store files.", Path.GetTempPath());
+        var runs = Value("--runs", "Number of runs; the median is reported.", 3);
+        var command = new Command("retention", "Measure a full store beside 10,000 and 100,000 waiting jobs.")
+        {
+            folder, runs, s_json, s_output,
+        };
+        command.SetAction(async (parsed, _) =>
+        {
+            var result = await RetentionBenchmarkCommand.Run(parsed.GetValue(folder)!, parsed.GetValue(runs));
+            BenchmarkOutput.Write(
+                result, RetentionBenchmarkCommand.Format(result), parsed.GetValue(s_json), parsed.GetValue(s_output));
         });
         return command;
     }

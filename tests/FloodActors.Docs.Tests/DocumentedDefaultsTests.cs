@@ -12,7 +12,7 @@ public sealed class DocumentedDefaultsTests
     public void Persistence_guide_states_the_default_retention() => AssertPageContains(
         "docs/guides/persistence.md",
         $"| `KeepFor` | {_defaults.StoreKeepFor.TotalDays} days |",
-        $"| `KeepUnhandled` | {_defaults.StoreKeepUnhandled.TotalDays} days |",
+        $"| `KeepUnhandled` | {(_defaults.StoreKeepUnhandled.TotalDays < 36_500 ? "Some" : "None")} |",
         $"| `KeepBytes` | {_defaults.StoreKeepBytes / GiB} GiB |");
 
     [Fact]

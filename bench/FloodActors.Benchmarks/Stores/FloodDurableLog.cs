@@ -29,12 +29,10 @@ internal sealed class FloodDurableLog : IDurableMessageLog
 
     public string Address { get; }
 
-    public async Task Publish(byte[] message)
-    {
-        var answer = await _messages.AppendAsync(message, DurabilityLevel.OnDisk);
-        if (answer is not Appended { IsOnDisk: true })
-            throw new InvalidOperationException($"The append is not durable: {answer}");
-    }
+    /// <summary>Gives the topic a durable subscription, so that <c>PublishAsync</c> waits for the disk.</summary>
+    public Task AwaitMessages() => _flood.Store.SeekAsync("absent", _messages.Name, position: 0);
+
+    public Task Publish(byte[] message) => _messages.PublishAsync(message);
 
     public async Task Read(string name, Func<ReadOnlyMemory<byte>, bool> onMessage)
     {

@@ -39,10 +39,10 @@ internal sealed record StoreComparisonResult(
 internal sealed class StoreComparisonCommand(StoreComparisonOptions options)
 {
     private const string OneAtATime = "published one at a time, messages/s";
-    private const string Many = "published with 100 in flight, messages/s";
+    private const string Many = "published with 32 in flight, messages/s";
     private const string Replay = "replayed to a new subscriber, messages/s";
     private const string Restart = "caught up after a restart, s";
-    private const int InFlight = 100;
+    private const int InFlight = 32;
     private const int FillInFlight = 2000;
     private const int InitialMessages = 1000; // messages that the subscriber reads before it goes offline
 

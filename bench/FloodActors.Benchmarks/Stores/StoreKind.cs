@@ -52,8 +52,11 @@ internal sealed class TemporaryStoreUnderTest : IAsyncDisposable
     {
         var folder = Directory.CreateDirectory(Path.Combine(under, $"flood-store-{Guid.NewGuid():N}"));
         if (contender == StoreKind.Flood)
-            return new TemporaryStoreUnderTest(
-                contender, folder, null, new FloodDurableLog(folder.FullName, "publisher"));
+        {
+            var log = new FloodDurableLog(folder.FullName, "publisher");
+            await log.AwaitMessages();
+            return new TemporaryStoreUnderTest(contender, folder, null, log);
+        }
         var server = await NatsServer.Start(folder, isSynced: contender == StoreKind.JetStreamSynced);
         return new TemporaryStoreUnderTest(contender, folder, server, await JetStreamDurableLog.Open(server.Url));
     }

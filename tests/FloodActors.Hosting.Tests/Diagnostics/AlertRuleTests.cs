@@ -40,6 +40,7 @@ public sealed class AlertRuleTests : InFolder
         ["FloodGroupUnhealthy"] = new("flood_group_problems", Billing, One, "1 0x29"),
         ["FloodGroupVoterMissing"] = new("flood_group_missing_voters", Billing, One, "1x3 0x26"),
         ["FloodGroupFallsBehind"] = new("flood_group_lag", Billing, "2000+100x30", "9000-100x30"),
+        ["FloodGroupBacklogNearlyFull"] = new("flood_store_backlog_usage", Billing, "0.5x30", "0.49x30"),
         ["FloodGroupPauseForgotten"] = new("flood_group_paused_seconds", Billing, "3601x30", "3600x30"),
         ["FloodGroupDeadLetters"] = new("flood_group_dead_letters", Billing, One, "1x3 0x26"),
         ["FloodGroupIgnoresKeyedValues"] = new("flood_group_ignored_keyed_values_total", Billing, Rising, One),
