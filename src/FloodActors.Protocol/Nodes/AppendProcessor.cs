@@ -88,6 +88,11 @@ internal sealed class AppendProcessor(
         return hasTaken;
     }
 
+    /// <inheritdoc cref="Node.ForceAppend"/>
+    /// <remarks>The append counts as a subscriber's, which extends retention so that no subscriber skips.</remarks>
+    public void Force(in AppendRequest request) =>
+        Append(request with { By = AppendCallerKind.Subscriber }, StampedHeader(request.Header));
+
     /// <summary>
     /// Closes the append queue for a graceful shutdown, and processes the appends that are already queued.
     /// </summary>
@@ -131,13 +136,14 @@ internal sealed class AppendProcessor(
 
     private void Process(in AppendRequest request)
     {
-        var state = node.State;
         var header = StampedHeader(request.Header);
-        if (CheckAppend(request, header) is { } rejection)
-        {
-            Refuse(request, rejection);
-            return;
-        }
+        if (CheckAppend(request, header) is { } rejection) Refuse(request, rejection);
+        else Append(request, header);
+    }
+
+    private void Append(in AppendRequest request, byte[]? header)
+    {
+        var state = node.State;
         var isNew = state.Append(request.Kind, request.Body, request.ContentId, node.At, out var id, header);
         if (state.DrainedFrom is { } drained) node.Driver.Received(drained);
         if (request.Completion is not null) Complete(request, new Appended(id, isNew));

@@ -172,6 +172,17 @@ internal sealed partial class Node
         RunPendingWork();
     }
 
+    /// <summary>
+    /// Appends a message without a key at once, despite the append queue, backpressure, rate limits, a failing store or
+    /// a graceful leave. The method is only for the last records of a consumer group member, which are few.
+    /// </summary>
+    public void ForceAppend(in AppendRequest request, MonotonicAndWallTime at)
+    {
+        if (!Begin(at, request.Completion)) return;
+        AppendProcessor.Force(request);
+        RunPendingWork();
+    }
+
     /// <summary>Handles the result of a store operation.</summary>
     public void OnStoreResponse(StoreResponse answer, MonotonicAndWallTime at)
     {

@@ -9,11 +9,11 @@ public sealed class GroupRecordQueueTests : IGroupRecordLog
     private static readonly GroupMessageDto Envelope = new("jobs/group", 1, "node1", 0, -1);
     private static readonly FloodRejection StoreFailed = new(RejectReason.StoreFailed, "The disk is full.");
 
-    private static readonly GroupMessageDto Completion =
-        GroupMessageCodec.Encode(Envelope, new WorkCompleted([new MessageId(7, 1)]));
+    private static readonly GroupMessageDto Completion = CompletionOf(1);
 
     private readonly GroupMemberTestHarness _harness = new();
     private readonly List<GroupMessageDto> _log = [];
+    private readonly List<GroupMessageDto> _forced = [];
     private readonly GroupRecordQueue _queue;
 
     public GroupRecordQueueTests()
@@ -35,7 +35,7 @@ public sealed class GroupRecordQueueTests : IGroupRecordLog
         _queue.Send();
         Assert.Equal([Completion], _log);
 
-        Assert.True(_queue.OnAccepted());
+        Assert.True(_queue.OnAccepted(Completion));
         _queue.Send();
         Assert.Equal([Completion, record], _log);
     }
@@ -62,10 +62,53 @@ public sealed class GroupRecordQueueTests : IGroupRecordLog
         Assert.False(_queue.MayStop(now: 1_000, isStoreWriting: false));
         _queue.Send();
         Assert.False(_queue.MayStop(now: 2_000, isStoreWriting: false));
-        _queue.OnAccepted();
+        _queue.OnAccepted(Completion);
         Assert.True(_queue.MayStop(now: 3_000, isStoreWriting: false));
         Assert.False(_queue.MayStop(now: 5_999, isStoreWriting: true));
         Assert.True(_queue.MayStop(now: 6_000, isStoreWriting: true));
+    }
+
+    [Fact]
+    public void Stop_forces_the_results_that_the_node_has_not_accepted_after_two_seconds_once_and_in_order()
+    {
+        var (started, unsent) = (CompletionOf(2), CompletionOf(3));
+        var ack = GroupMessageCodec.Encode(Envelope, new ViewAck(default, "", default, HasLeft: true));
+        foreach (var record in new[] { started, ack, unsent }) _queue.Add(record);
+        _queue.Send();
+        _queue.OnAccepted(Completion);
+        _queue.MayStop(now: 0, isStoreWriting: false);
+        _queue.MayStop(now: 1_999, isStoreWriting: false);
+        Assert.Empty(_forced);
+
+        _queue.MayStop(now: 2_000, isStoreWriting: false);
+        _queue.MayStop(now: 2_020, isStoreWriting: false);
+        Assert.Equal([started, unsent], _forced);
+
+        // The acknowledgement waits for the first append of the started record, and for both forced ones.
+        Assert.Equal((false, false), (_queue.OnAccepted(started), _queue.OnAccepted(started)));
+        Assert.True(_queue.OnAccepted(unsent));
+        _queue.Send();
+        Assert.Equal([Completion, started, ack], _log);
+    }
+
+    [Fact]
+    public void Rejection_by_a_leaving_node_forces_the_results_at_once_and_splits_a_large_record()
+    {
+        _queue.Send();
+        _queue.Add(CompletionOf(2, 3));
+
+        _queue.OnRejected(_harness.Member, new(RejectReason.Leaving, "The node is leaving."));
+
+        Assert.Equal(
+            [1UL, 2, 3], _forced.Select(one => ((WorkCompleted)GroupMessageCodec.Decode(one)!).Ids.Single().Low));
+        Assert.False(_queue.HasUnsent);
+    }
+
+    FloodRejection? IGroupRecordLog.TryForce(GroupMessageDto record)
+    {
+        if (record.Completed?[0].Numbers.Count > 1) return new(RejectReason.TooLarge, "The record is too large.");
+        _forced.Add(record);
+        return null;
     }
 
     FloodRejection? IGroupRecordLog.TryAppend(GroupMessageDto record)
@@ -75,4 +118,7 @@ public sealed class GroupRecordQueueTests : IGroupRecordLog
     }
 
     void IGroupRecordLog.Flush(GroupMessageDto record, long ticket) => _log.Add(record);
+
+    private static GroupMessageDto CompletionOf(params ulong[] numbers) =>
+        GroupMessageCodec.Encode(Envelope, new WorkCompleted([.. numbers.Select(number => new MessageId(7, number))]));
 }

@@ -34,7 +34,7 @@ internal sealed partial class GroupSimulation
             Fail($"{call} overtakes {previous}");
 
         // Attempts that were in flight or unreported at a failure cannot be counted. Neither can those whose record
-        // was rejected, because it may be lost in a stop, or arrive after the record of a later attempt.
+        // was rejected, because it may arrive after the record of a later attempt.
         const Faults Uncounted =
             Faults.Kills | Faults.Partitions | Faults.Freezes | Faults.FatalMessage | Faults.MixedReleases
             | Faults.LostStores | Faults.SlowSync | Faults.Overflow | Faults.ScaleToZero | Faults.Starvation

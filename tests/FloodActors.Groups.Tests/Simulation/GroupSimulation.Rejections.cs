@@ -28,8 +28,6 @@ internal sealed partial class GroupSimulation
     /// <summary>Sometimes prolongs the rejections of a stopped member, so that its stop must give up.</summary>
     public void OnLastRecordsQueued(SimProcess process)
     {
-        // A known limit excludes content ids: a job with two numbers becomes a dead letter if its completion is lost.
-        if (Has(Faults.ContentIds)) return;
         if (process.Rejections is not { } bout || bout.EndsAt <= Now || Random.Next(2) == 0) return;
         process.Rejections = bout with { Percent = 100, EndsAt = NeverMs };
         Disturb(GroupRecordQueue.StopTimeoutMs);

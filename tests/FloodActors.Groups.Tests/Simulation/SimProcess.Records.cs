@@ -19,7 +19,7 @@ internal sealed partial class SimProcess : IGroupRecordLog
     private readonly List<MessageId> _reported = [];
     private readonly Dictionary<GroupMessageDto, int> _reportedBefore = new(ReferenceEqualityComparer.Instance);
     private readonly HashSet<MessageId> _logged = [];
-    private int _appendsInProgress;
+    private readonly List<GroupMessageDto> _appendsInProgress = [];
     private int _flushesInProgress;
 
     /// <summary>The node's rejections; null if it has never rejected an append.</summary>
@@ -29,11 +29,10 @@ internal sealed partial class SimProcess : IGroupRecordLog
 
     FloodRejection? IGroupRecordLog.TryAppend(GroupMessageDto record)
     {
-        if (_world.RejectsAppends && record.Completed?.Sum(ids => ids.Numbers.Count) > MaxCompletions)
-            return Reject(RejectReason.TooLarge);
+        if (IsTooLarge(record)) return Reject(RejectReason.TooLarge);
         if (Rejections is { Reason: RejectReason.Busy } && IsRejecting()) return Reject(RejectReason.Busy);
-        _appendsInProgress++;
-        if (Has(InjectedGroupDefect.AppendsAreConfirmedEarly)) After(1, Confirm);
+        _appendsInProgress.Add(record);
+        if (Has(InjectedGroupDefect.AppendsAreConfirmedEarly)) After(1, () => Confirm(record));
         AppendUntilAccepted(record);
         return null;
     }
@@ -51,6 +50,23 @@ internal sealed partial class SimProcess : IGroupRecordLog
             Enter(member => member.OnFlushed(ticket, isDurable));
         });
     }
+
+    FloodRejection? IGroupRecordLog.TryForce(GroupMessageDto record)
+    {
+        if (IsTooLarge(record)) return Reject(RejectReason.TooLarge);
+        _world.Trace?.Invoke($"{this} forces a record into the log");
+        _appendsInProgress.Add(record);
+        After(30, () =>
+        {
+            AppendRecord(record);
+            _appendsInProgress.Remove(record);
+            Confirm(record);
+        });
+        return null;
+    }
+
+    private bool IsTooLarge(GroupMessageDto record) =>
+        _world.RejectsAppends && record.Completed?.Sum(ids => ids.Numbers.Count) > MaxCompletions;
 
     private GroupMessageDto Envelope() =>
         new("group", Self.Id, Self.Node, Member!.ResumePosition, Member.ViewPosition);
@@ -72,7 +88,8 @@ internal sealed partial class SimProcess : IGroupRecordLog
     {
         if (_world.RejectsAppends) return;
         Records.Send();
-        for (; _appendsInProgress > 0; _appendsInProgress--) Records.OnAccepted();
+        foreach (var record in _appendsInProgress) Records.OnAccepted(record);
+        _appendsInProgress.Clear();
     }
 
     private void AppendUntilAccepted(GroupMessageDto record)
@@ -92,14 +109,14 @@ internal sealed partial class SimProcess : IGroupRecordLog
         if (!_world.RejectsAppends) return;
         After(_world.Random.Next(1, 5), () =>
         {
-            _appendsInProgress--;
-            if (!Has(InjectedGroupDefect.AppendsAreConfirmedEarly)) Confirm();
+            _appendsInProgress.Remove(record);
+            if (!Has(InjectedGroupDefect.AppendsAreConfirmedEarly)) Confirm(record);
         });
     }
 
-    private void Confirm()
+    private void Confirm(GroupMessageDto record)
     {
-        if (Records.OnAccepted()) Enter(null);
+        if (Records.OnAccepted(record)) Enter(null);
     }
 
     private bool IsRejecting() =>
@@ -123,11 +140,13 @@ internal sealed partial class SimProcess : IGroupRecordLog
             After(GroupRecordQueue.PollMs, () => AwaitLastRecords(stoppedAt));
             return;
         }
-        var isStored = !isWriting && !Records.HasUnsent && _appendsInProgress == 0;
+        var isStored = !isWriting && !Records.HasUnsent && _appendsInProgress.Count == 0;
         if (!isStored) _world.Trace?.Invoke($"{this} gives up its last records");
         // The early confirmation must be found by its effect on a handover, so this check ignores it.
         if (!isStored && !isOverdue && !Has(InjectedGroupDefect.AppendsAreConfirmedEarly))
             throw new GroupGuaranteeViolationException($"{this} ends before its last records are stored");
+        if (!_reported.TrueForAll(_logged.Contains) && !Has(InjectedGroupDefect.AppendsAreConfirmedEarly))
+            throw new GroupGuaranteeViolationException($"{this} stops without a completion record");
         _world.OnMemberStopped(this);
     }
 

@@ -44,6 +44,26 @@ internal sealed class GroupRecordWriter(Flood flood, MemberGate gate, ILoggingAd
         _records.AppendAsync(record, new AppendOptions { Until = DurabilityLevel.OnDisk }),
         (member, result) => member.OnFlushed(ticket, result is Appended { IsOnDisk: true })));
 
+    FloodRejection? IGroupRecordLog.TryForce(GroupMessageDto record)
+    {
+        var append = _records.PreparePublish(record, options: null, CancellationToken.None);
+        if (append.Rejection is null)
+            _ = gate.Guard(ForceAsync(record, append.Request with { Until = DurabilityLevel.OnDisk }));
+        return append.Rejection;
+    }
+
+    private async Task ForceAsync(GroupMessageDto record, AppendRequest request)
+    {
+        var result = await flood
+            .Call<AppendResult>((node, answer, at) => node.ForceAppend(request with { Completion = answer }, at))
+            .ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        if (result is not Appended { IsOnDisk: true })
+            log.Warning(
+                "The store has not written one of this member's last records. Unless a peer has the record or the "
+                + "store recovers, some messages may be handled again");
+        Confirm(record);
+    }
+
     /// <summary>
     /// Retries the append of a group record for as long as the node rejects it asynchronously, because of a rate limit
     /// or a failing store.
@@ -56,7 +76,12 @@ internal sealed class GroupRecordWriter(Flood flood, MemberGate gate, ILoggingAd
             await Task.Delay(GroupRecordQueue.RejectedRetryMs, gate.Ended).ConfigureAwait(false);
             appending = _records.AppendAsync(record);
         }
+        Confirm(record);
+    }
+
+    private void Confirm(GroupMessageDto record)
+    {
         lock (gate.Lock)
-            if (Queue.OnAccepted()) gate.Enter(null);
+            if (Queue.OnAccepted(record)) gate.Enter(null);
     }
 }
