@@ -181,6 +181,10 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         new GroupSimulation(
             seed: 20_546, Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation).Run();
 
+    [Fact]
+    public void Job_that_a_second_replay_brings_waits_for_the_mirror_of_its_predecessor() =>
+        new GroupSimulation(seed: 1_238, Faults.LongDelays | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
+
     [Theory, Trait("Tier", "Integration")]
     [InlineData(InjectedGroupDefect.NoHandoverGrace, Faults.WrongPresence)]
     [InlineData(InjectedGroupDefect.AckHidesInFlight, Faults.Deployments)]

@@ -55,6 +55,19 @@ public sealed class UnfinishedMessageLoaderTests
         Assert.Equal(waitMs, _context.Now - start);
     }
 
+    [Fact]
+    public void Each_of_many_short_replays_holds_its_late_messages()
+    {
+        for (var position = 0; position < 30; position++)
+        {
+            _intake.OnHead(Entry(position) with { IsLate = true, AgeMs = position * 500 });
+            _intake.OnLogEnd(NoPeers);
+            Assert.Equal((0, 1), (AdmittedAfter(999), AdmittedAfter(1)));
+            _context.Queues.Close(_context.Queues.Items.Single());
+            _context.Now += 10_000;
+        }
+    }
+
     [Theory]
     [InlineData(100, 4), InlineData(8 << 20, 2)]
     public void New_message_does_not_overtake_the_backlog(int size, int buffered)

@@ -80,8 +80,12 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
 
     private const long AgeToleranceMs = 500;
     private const long ReplayLullMs = 1_000;
+
+    /// <summary>The budget for holding late messages, so that a link that always lags cannot stop the work.</summary>
     private const long MaxReplayHoldMs = 10_000;
-    private const long ReplayEpisodeGapMs = 60_000;
+
+    /// <summary>The time without a replay in which the whole budget is restored, at a constant rate.</summary>
+    private const long ReplayRecoveryMs = 60_000;
 
     private readonly Queue<LogEntry> _buffer = new();
     private readonly Queue<(LogEntry Entry, ulong? KeyHash)> _relocated = new(); // without their payloads
@@ -92,7 +96,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     private long _bufferBytes;
     private long _bufferedUpTo;
     private long _unbuffered; // the group's messages between _bufferedUpTo and Head
-    private long _replayStartedAt;
+    private long _replayHeldMs; // the used part of MaxReplayHoldMs, as of LastLateAt
     private bool _isBacklogRequested;
 
     /// <summary>The log position of the next message to be read at the end of the log.</summary>
@@ -128,8 +132,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     /// <summary>
     /// Whether old messages are arriving. While they are, a record does not prove that its author is still alive.
     /// </summary>
-    public bool IsReplaying =>
-        context.Now - LastLateAt < ReplayLullMs && context.Now - _replayStartedAt < MaxReplayHoldMs;
+    public bool IsReplaying => context.Now - LastLateAt < Math.Min(ReplayLullMs, MaxReplayHoldMs - _replayHeldMs);
 
     public bool IsWindowExhausted => Pending > 0 && context.Queues.Count >= ReadAheadSize;
 
@@ -153,11 +156,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     {
         var wasBuffering = _bufferedUpTo == Head;
         Head = entry.Position + 1;
-        if (entry.IsLate && HasAgeChanged(entry))
-        {
-            if (context.Now - LastLateAt >= ReplayEpisodeGapMs) _replayStartedAt = context.Now;
-            LastLateAt = context.Now;
-        }
+        if (entry.IsLate && HasAgeChanged(entry)) OnReplayed();
         if (_publishers.Count >= 4 * MessageIdRangeSet.MaxOrigins) _publishers.Clear();
         if (entry.Payload is not null) _publishers.Add(entry.SequenceId.High);
         else if (!entry.IsSkipped) OnOtherTopic(entry.SequenceId.High, entry.SequenceId.Low, entry.SequenceId.Low);
@@ -288,6 +287,16 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         if (entry.From is { } peer && _syncs.TryGetValue(peer, out var sync) && entry.Position >= sync.FromPosition)
             HeldForPeer = peer;
         return HeldForPeer is null && entry.Position < ConfirmedEnd && !(entry.IsLate && IsReplaying);
+    }
+
+    /// <summary>Charges the budget for the hold since the last late message, and credits the rest of the gap.</summary>
+    private void OnReplayed()
+    {
+        var gapMs = context.Now - LastLateAt;
+        var heldMs = Math.Min(gapMs, ReplayLullMs);
+        var restoredMs = (gapMs - heldMs) / (ReplayRecoveryMs / MaxReplayHoldMs);
+        _replayHeldMs = Math.Max(0, Math.Min(_replayHeldMs + heldMs, MaxReplayHoldMs) - restoredMs);
+        LastLateAt = context.Now;
     }
 
     /// <summary>
