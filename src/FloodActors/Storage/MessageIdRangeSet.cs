@@ -36,6 +36,8 @@ internal sealed class MessageIdRangeSet
 
     public int RangeCount => _origins.Values.Sum(origin => origin.Ranges.Count);
 
+    public int ContentIdCount => _origins.Values.Count(origin => origin.IsContentId);
+
     public bool HasOrigin(ulong origin) => _origins.ContainsKey(origin);
 
     public bool Contains(MessageId id)

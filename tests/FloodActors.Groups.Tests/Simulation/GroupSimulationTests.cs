@@ -181,6 +181,11 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         new GroupSimulation(
             seed: 20_546, Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation).Run();
 
+    [Theory]
+    [InlineData(458, Faults.JobCommands | Faults.LongDelays), InlineData(756, Faults.None)]
+    public void Finished_job_without_a_number_does_not_become_a_dead_letter(int seed, Faults faults) =>
+        new GroupSimulation(seed, faults | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
+
     [Fact]
     public void Job_that_a_second_replay_brings_waits_for_the_mirror_of_its_predecessor() =>
         new GroupSimulation(seed: 1_238, Faults.LongDelays | Operations | Faults.WorkSharing | Faults.ContentIds).Run();

@@ -53,6 +53,7 @@ internal sealed partial class GroupMemberStateMachine
     /// <summary>Receives the next message of the node's log, whatever its topic.</summary>
     public void OnLogEntry(in LogEntry entry)
     {
+        if (entry.Payload is not null) _outcomes.OnMessageRead(entry.Id, entry.SequenceId);
         _loader.OnHead(entry);
         _deadLetters.Head = entry.Position;
     }

@@ -99,6 +99,9 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
         return id;
     }
 
+    public void Publish(MessageId contentId, MessageId sequenceId) =>
+        Read(new LogEntry(_log.Count, contentId, From: null, IsLate: false, 1UL, 100) { SequenceId = sequenceId });
+
     /// <summary>Uses up a sequence number of the producer, for a message that does not reach this node.</summary>
     public MessageId SkipNumber() => new(7, ++_lastNumber);
 

@@ -14,9 +14,25 @@ internal sealed class FinishedMessageSet
 
     private HashSet<MessageId> _recent = [];
     private HashSet<MessageId> _older = [];
+    private bool _hasRoomForContentIds = true;
 
-    /// <summary>The part of the set that checkpoints hold: sequence ids, and the ids of former dead letters.</summary>
+    /// <summary>
+    /// The part of the set that checkpoints hold: sequence ids, and the content ids of former dead letters and of
+    /// messages without a number.
+    /// </summary>
     public MessageIdRangeSet Ranges { get; } = new();
+
+    /// <summary>
+    /// Returns the id under which a checkpoint can list a copy of a message. A copy without a number is listed under
+    /// its content id, or not at all (null) once half of the room for content ids is used. An earlier build's backlog
+    /// could otherwise fill the memory, and displace the ids of former dead letters.
+    /// </summary>
+    public MessageId? CheckpointIdOf(MessageId id, MessageId sequenceId)
+    {
+        if (sequenceId.Low != 0) return sequenceId;
+        _hasRoomForContentIds = _hasRoomForContentIds && Ranges.ContentIdCount < MessageIdRangeSet.MaxContentIds / 2;
+        return _hasRoomForContentIds ? id : null;
+    }
 
     public bool Contains(MessageId id) => Ranges.Contains(id) || _recent.Contains(id) || _older.Contains(id);
 

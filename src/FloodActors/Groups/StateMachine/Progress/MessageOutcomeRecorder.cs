@@ -65,6 +65,16 @@ internal sealed class MessageOutcomeRecorder(
         foreach (var id in record.ContentIds) FinishContentId(id, isOwn: false);
     }
 
+    /// <summary>
+    /// Makes the next checkpoint cover a message that the log has only after its completion record. A node that copies
+    /// the logs of several peers can get that order. A restart or retention can then pass the record but not the
+    /// message, and the record's sequence id does not identify a copy that has another number or none.
+    /// </summary>
+    public void OnMessageRead(MessageId id, MessageId sequenceId)
+    {
+        if (sequenceId != id && context.Finished.Contains(id)) AddCopy(id, sequenceId, isOwn: true);
+    }
+
     public void OnDeadLettered(WorkDeadLettered record, bool isOwn)
     {
         foreach (var request in record.Requests) Finish(request, isOwn: false);
@@ -115,12 +125,17 @@ internal sealed class MessageOutcomeRecorder(
         return true;
     }
 
+    private void AddCopy(MessageId id, MessageId sequenceId, bool isOwn)
+    {
+        if (context.Finished.CheckpointIdOf(id, sequenceId) is { } listed) AddProgress(listed, isOwn);
+    }
+
     private void Close(MessageId id, bool isOwn)
     {
         if (context.Queues.Find(id) is { } item)
         {
-            // This node's copy may have another number than the one that was reported.
-            if (item.SequenceId != id && item.SequenceId.Low != 0) AddProgress(item.SequenceId, isOwn);
+            // This node's copy may have another number than the one that was reported, or none.
+            if (item.SequenceId != id) AddCopy(id, item.SequenceId, isOwn);
             if (attempts.Find(id) is null) context.LastFinishedPosition = item.Position;
             context.Queues.Close(item);
         }
