@@ -55,6 +55,19 @@ public sealed class UnfinishedMessageLoaderTests
         Assert.Equal(waitMs, _context.Now - start);
     }
 
+    [Fact]
+    public void Each_of_many_short_replays_holds_its_late_messages()
+    {
+        for (var position = 0; position < 30; position++)
+        {
+            _intake.OnHead(Entry(position) with { IsLate = true, AgeMs = position * 500 });
+            _intake.OnLogEnd(NoPeers);
+            Assert.Equal((0, 1), (AdmittedAfter(999), AdmittedAfter(1)));
+            _context.Queues.Close(_context.Queues.Items.Single());
+            _context.Now += 10_000;
+        }
+    }
+
     [Theory]
     [InlineData(100, 4), InlineData(8 << 20, 2)]
     public void New_message_does_not_overtake_the_backlog(int size, int buffered)
@@ -69,16 +82,18 @@ public sealed class UnfinishedMessageLoaderTests
     }
 
     [Theory]
-    [InlineData(0), InlineData(1)]
-    public void Backlog_that_retention_has_deleted_is_reported_as_lost(int deleted)
+    [InlineData(0, 1_000, 0), InlineData(1, 1_000, 1), InlineData(1, long.MaxValue, 0)]
+    public void Gap_in_the_backlog_is_a_loss_only_if_unhandled_messages_expire(int deleted, long keepMs, int reports)
     {
-        for (var position = 0; position < 6; position++) _intake.OnHead(Entry(position));
-        _intake.OnBacklog([.. Enumerable.Range(4 + deleted, 2 - deleted).Select(Entry)], next: 6);
+        var context = NewContext(new() { WindowSize = 8, KeepUnhandledMs = keepMs });
+        var intake = new UnfinishedMessageLoader(context, tryDismiss: (_, _) => false);
+        for (var position = 0; position < 6; position++) intake.OnHead(Entry(position));
+        intake.OnBacklog([.. Enumerable.Range(4 + deleted, 2 - deleted).Select(Entry)], next: 6);
 
-        Assert.Equal(6 - deleted, _intake.Pending);
+        Assert.Equal(6 - deleted, intake.Pending);
         Assert.Equal(
-            Enumerable.Repeat(GroupDiagnosticEventKind.MessageLost, deleted),
-            CallsOf<GroupDiagnosticEvent>(_context, nameof(IGroupDriver.Report)).Select(report => report.Kind));
+            Enumerable.Repeat(GroupDiagnosticEventKind.MessageLost, reports),
+            CallsOf<GroupDiagnosticEvent>(context, nameof(IGroupDriver.Report)).Select(report => report.Kind));
     }
 
     private static LogEntry Entry(int position) =>
