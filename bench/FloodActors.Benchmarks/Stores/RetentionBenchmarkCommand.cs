@@ -40,7 +40,7 @@ internal static class RetentionBenchmarkCommand
     private static async Task<RetentionMeasurement> Measure(string under, int jobs)
     {
         var folder = Directory.CreateDirectory(Path.Combine(under, $"flood-retention-{Guid.NewGuid():N}"));
-        var system = RemoteActorSystemFactory.Start("remote", AkkaSettings.Quiet);
+        var system = RemoteActorSystemFactory.Start("remote", $"{AkkaSettings.Quiet}");
         try
         {
             var flood = Flood.Start(system, configure: settings => settings with

@@ -78,7 +78,7 @@ public sealed class KeptMessageTests : StoreTestBase
         var missed = Assert.Single(disk.Load().Missed);
         Assert.Equal(("audit", 2200 - CountOf(disk, "orders")), (missed.Name, missed.Count));
         Assert.Equal(100, CountOf(disk, "jobs"));
-        var page = disk.Read(query);
+        var page = disk.Read(query with { Before = _next });
         Assert.Equal(page.Messages[0].Position, page.From);
     }
 

@@ -103,6 +103,8 @@ public sealed class PerTopicStorageTests : StoreTestBase
         for (var i = 0; i < 3; i++) await Topic(a, "orders").AppendAsync($"o{i}");
         for (var i = 0; i < 300; i++) await Topic(a, "prices").AppendAsync($"p{i}");
         Assert.True((await Topic(a, "prices").AppendAsync("last", DurabilityLevel.OnDisk)).IsOnDisk());
+        // The log keeps more than its capacity while a local subscriber is behind.
+        await Eventually.Holds(() => a.Delivered.Contains("last"), "a has delivered all messages");
         b.Start();
         await b.Flood.ConnectAsync(a.Address);
         await Eventually.Holds(() => b.Delivered.Contains("last"), "b has received all messages");
