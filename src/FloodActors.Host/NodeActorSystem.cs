@@ -65,6 +65,7 @@ internal sealed class NodeActorSystem
         var stats = await Flood.StatsAsync();
         if (stats.Store?.Failure is { } failing && Flood.Settings.StoreOnFailure == StoreFailurePolicy.Refuse)
             return $"appends are rejected because store writes are failing: {failing}";
+        if (stats.StaleStoreWait is { } stale) return stale;
         if (Flood.Settings.AloneAfter > TimeSpan.Zero && stats.IsCaughtUp) return null;
         if (stats.Peers > 0)
             return stats.IsCaughtUp ? null : "the initial sync with its peers is not complete";

@@ -80,6 +80,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     public async Task<StopHandler> StartAsync()
     {
         _usage.Configured = await ReadConfiguredAddressAsync().ConfigureAwait(false);
+        Flood.NotifyOutbox();
         Waker.Start(Flood);
         var (stopping, abandoning) = (new CancellationTokenSource(), new CancellationTokenSource());
         var running = Task.Run(() => RunAsync(stopping.Token, abandoning.Token));

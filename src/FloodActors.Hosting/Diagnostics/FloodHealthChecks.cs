@@ -89,6 +89,7 @@ internal static class FloodHealthChecks
             return HealthCheckResult.Degraded(
                 $"appends are rejected, because store writes are failing: {full}", data: Data(stats));
         }
+        if (stats.StaleStoreWait is { } stale) return HealthCheckResult.Degraded(stale, data: Data(stats));
         var absent = DescribeAbsentPeers(stats, lostPeers);
         // A node with seeds or discovery has caught up without a peer only if it needs no other member. That satisfies
         // the default of ReadyPeers. It satisfies a higher value only on the first seed.

@@ -41,11 +41,15 @@ internal sealed class StoreWriteBuffer(
     private long _fullBatchEnd = storedLog.Stored;
     private long _batchEnd; // end of the log at the last batch
 
+    /// <summary>The record that the next write saves, or null if the stored one is up to date.</summary>
+    public DepartureRecord? UnsavedDeparture { get; set; }
+
     /// <summary>
     /// True if there are unsaved messages, keys, dead letters or new subscriptions. Unlike offsets and checkpoints,
     /// these cannot wait for the next periodic full write. See <see cref="BuildBatch"/>.
     /// </summary>
-    public bool HasUrgentChanges => log.Next > storedLog.Stored || keys.Unsaved.Any || (subscribers.CollectUnsaved()
+    public bool HasUrgentChanges => log.Next > storedLog.Stored || keys.Unsaved.Any
+        || UnsavedDeparture is not null || (subscribers.CollectUnsaved()
         && (subscribers.DeadLetters.Unsaved.Count + subscribers.DeadLetters.Commands.Count > 0
             || HasNewNames(subscribers.Unsaved(1))));
 
@@ -57,7 +61,8 @@ internal sealed class StoreWriteBuffer(
 
     /// <summary>True if the store is up to date.</summary>
     public bool IsEmpty => log.Next == storedLog.End && !keys.Unsaved.Any && !checkpoints.HasUnsaved
-        && !subscribers.CollectUnsaved() && !gaps.HasUnsavedLoss && !peerPositions.HasUnsaved;
+        && !subscribers.CollectUnsaved() && !gaps.HasUnsavedLoss && !peerPositions.HasUnsaved
+        && UnsavedDeparture is null;
 
     /// <summary>The size of the messages not yet written.</summary>
     public long Bytes => log.BytesBetween(Math.Max(log.First, storedLog.Stored), log.Next);
@@ -141,6 +146,7 @@ internal sealed class StoreWriteBuffer(
             SummarySnapshot = storedLog.Summary?.TakeSnapshot(log.Next),
             OffsetsCoverEnd = storedLog.OffsetsCoverEnd,
             PeerPositions = isFull ? peerPositions.TakeSnapshot(at.WallTicks) : null,
+            Departure = UnsavedDeparture,
             Origins = isFull || _fullBatchEnd < log.DataStart ? OriginsOf(from) : [],
             Checkpoints = isFull ? [.. checkpoints.Unsaved] : [],
             // Include the offsets whenever the batch has a dead-lettered message. The message and the offset that moves
@@ -163,6 +169,7 @@ internal sealed class StoreWriteBuffer(
         if (writeBatch.Progress is not null) gaps.OnSnapshotSaved();
         if (writeBatch.SummarySnapshot is not null) storedLog.Summary!.OnSnapshotSaved();
         if (writeBatch.PeerPositions is not null) peerPositions.OnSnapshotSaved();
+        if (writeBatch.Departure == UnsavedDeparture) UnsavedDeparture = null;
         storedLog.Stored = Math.Max(storedLog.Stored, _batchEnd);
         storedLog.UnstoredEvicted = 0;
         HasStored |= writeBatch.Messages.Count > 0;

@@ -184,6 +184,9 @@ public sealed partial class FloodStats : FloodCounters
     /// <summary>Names the replicas for which the initial sync waits, if there are any.</summary>
     internal string? WaitReason { get; init; }
 
+    /// <summary>Names the members that worked after this node had left, while it waits for them.</summary>
+    internal string? StaleStoreWait { get; init; }
+
     /// <summary>True if the node has <c>alone-after</c> or is the first seed.</summary>
     internal bool MayRunAlone { get; init; }
 

@@ -57,6 +57,9 @@ internal interface INodeDriver : INodeLogger
     {
     }
 
+    /// <summary>Logs a problem that has no event, and that needs an operator.</summary>
+    void LogError(string text) => LogWarning(text);
+
     void INodeLogger.LogEvent(FloodEvent @event) => Raised(@event);
 
     void INodeLogger.Warn(string text) => LogWarning(text);

@@ -45,6 +45,15 @@ internal sealed partial class Node
         RunPendingWork();
     }
 
+    /// <inheritdoc cref="StaleStoreGuard.OnOutbox"/>
+    public void OnOutbox(MonotonicAndWallTime at)
+    {
+        if (!Begin(at)) return;
+        Expected.StaleStore.OnOutbox();
+        PendingCalls.CheckCaughtUp();
+        RunPendingWork();
+    }
+
     /// <summary>
     /// Completes when this node has caught up and has finished the initial sync with every currently linked peer.
     /// </summary>
@@ -75,6 +84,7 @@ internal sealed partial class Node
     public void Leave(ICompletion<FlushResult> answer, MonotonicAndWallTime at)
     {
         if (!Begin(at, answer) || !GracefulLeave.Begin(answer)) return;
+        Expected.StaleStore.OnLeaving(Expected.HasPartialOverlay);
         Expected.Directory?.Leave();
         RunPendingWork();
         _context.Links.RequestAcks();

@@ -56,6 +56,7 @@ internal sealed partial class Node
         AppendProcessor = new AppendProcessor(_context, setup.Queue, setup.RejectedAppends, WriteScheduler, Flow);
         Dialer = new Dialer(_context);
         Expected.HasStoredPeers = setup.Stored is { Checkpoints.Count: > 0 };
+        if (setup.Stored is { } stored) Expected.StaleStore.Restore(stored.Departure);
         State.Retention.Window.ExpectsPeers = () => Expected.ExpectsRecipients;
         PendingCalls = new PendingApiCalls(_context, Dialer);
         GracefulLeave = new GracefulLeave(_context, AppendProcessor, WriteScheduler, Dialer, PendingCalls);

@@ -45,6 +45,7 @@ internal static class NodeSnapshotBuilder
             MayRunAlone = expected.AloneAfter > TimeSpan.Zero,
             RefusingAddresses = expected.RefusingAddresses,
             WaitReason = expected.StoreCopy.Status ?? expected.DescribeWait(),
+            StaleStoreWait = expected.StaleStore.Status,
             Store = node.Durability.GetStats(node.At),
         };
         stats.CopyFrom(state.Counters);

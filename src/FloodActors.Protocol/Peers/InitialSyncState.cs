@@ -26,6 +26,9 @@ internal sealed class InitialSyncState(long since)
     /// <summary>True if the peer had completed its own initial sync when it finished sending its history.</summary>
     public bool HadPeerCaughtUp { get; set; }
 
+    /// <summary>The peer's <see cref="Replication.InitialSyncTracker.NewerLogs"/>, as last reported.</summary>
+    public IReadOnlyList<ulong> NewerLogs { get; set; } = [];
+
     /// <summary>When the peer last sent a message or keyed value that it already had before the link came up.</summary>
     public long HistoryAt { get; set; } = since;
 

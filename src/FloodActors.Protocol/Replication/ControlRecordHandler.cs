@@ -37,7 +37,7 @@ internal sealed class ControlRecordHandler(
             case RecordType.Graft: routes.OnRouteChange(from, bytes, lazy: false); break;
             case RecordType.CaughtUp:
                 if (bytes.Length > sizeof(long)) keys.OnLost(from, BinaryPrimitives.ReadInt64BigEndian(bytes[1..]));
-                catchUp.OnDone(from, bytes is [not 0, ..]);
+                catchUp.OnCaughtUp(from, bytes);
                 break;
             case RecordType.Unhandled: from.UnhandledIds = bytes.ToArray(); break;
             case RecordType.SubscriberPositions: from.Gaps.SubscriberPositions = bytes.ToArray(); break;

@@ -31,12 +31,29 @@ internal sealed class InitialSyncTracker(
     /// </summary>
     internal const long MaxSyncMs = 30_000;
 
+    /// <summary>The length of a <c>CaughtUp</c> record without <see cref="NewerLogs"/>.</summary>
+    private const int BaseRecordSize = 1 + sizeof(long);
+
     private bool _hasCaughtUp;
     private long _checkedUpTo;
     private long _oldAt;
 
     /// <summary>True if the node has only part of a peer's stored log, and must wait for the rest.</summary>
     public bool HasPartialCopy { get; set; }
+
+    /// <summary>
+    /// The ids of the logs whose nodes worked after this node had left; empty once this node has their work. Peers are
+    /// notified of a change.
+    /// </summary>
+    public IReadOnlyList<ulong> NewerLogs
+    {
+        get;
+        set
+        {
+            field = value;
+            ResendCaughtUp();
+        }
+    } = [];
 
     /// <summary>True if this node has its peers' history. Peers are notified when this becomes true.</summary>
     public bool HasCaughtUp
@@ -46,10 +63,8 @@ internal sealed class InitialSyncTracker(
         {
             if (_hasCaughtUp == value) return;
             _hasCaughtUp = value;
-            if (!value) return;
             // The earlier CaughtUp records said that this node had not caught up itself, so send new ones.
-            foreach (var peer in peers.All)
-                if (peer.Connected) EnqueueCaughtUp(peer);
+            if (value) ResendCaughtUp();
         }
     }
 
@@ -64,7 +79,8 @@ internal sealed class InitialSyncTracker(
     /// </summary>
     /// <param name="expectsPeers">True if other nodes are expected, so that an isolated node has not caught up.</param>
     /// <param name="needsCaughtUpPeer">True if the linked nodes may not be all that there are.</param>
-    public void Check(bool expectsPeers, bool needsCaughtUpPeer = false)
+    /// <param name="isStale">True if the node must wait for a newer store, whatever its links have supplied.</param>
+    public void Check(bool expectsPeers, bool needsCaughtUpPeer = false, bool isStale = false)
     {
         shared.PendingWork &= ~PendingWork.CheckCaughtUp;
         var now = shared.Now;
@@ -79,15 +95,16 @@ internal sealed class InitialSyncTracker(
             since = Math.Min(since, peer.InitialSync.Since);
             _oldAt = Math.Max(_oldAt, peer.InitialSync.OldKeyAt);
         }
+        var lacksData = HasPartialCopy || isStale;
         if (!isLinked)
         {
-            HasCaughtUp = !expectsPeers && !HasPartialCopy;
+            HasCaughtUp = !expectsPeers && !lacksData;
         }
         else if (!HasCaughtUp)
         {
             if (!areDone || HasIngestedHistory(now - since)) _oldAt = now;
             var isQuiet = now - since >= MaxSyncMs || now - Math.Max(since, _oldAt) >= QuietMs;
-            HasCaughtUp = areDone && !HasPartialCopy && (hasOneCaughtUp || (isQuiet && !needsCaughtUpPeer));
+            HasCaughtUp = areDone && !lacksData && (hasOneCaughtUp || (isQuiet && !needsCaughtUpPeer));
         }
         _checkedUpTo = log.Next;
         if (shared.Phase != ShutdownPhase.Leaving) HadCaughtUpBeforeLeave = HasCaughtUp;
@@ -117,6 +134,16 @@ internal sealed class InitialSyncTracker(
         peer.InitialSync.KeysLost = keys.Lost;
         EnqueueCaughtUp(peer);
         return true;
+    }
+
+    /// <summary>Handles a peer's <see cref="RecordType.CaughtUp"/> record.</summary>
+    public void OnCaughtUp(Peer peer, ReadOnlySpan<byte> body)
+    {
+        var newer = new ulong[Math.Max(0, body.Length - BaseRecordSize) / sizeof(ulong)];
+        for (var i = 0; i < newer.Length; i++)
+            newer[i] = BinaryPrimitives.ReadUInt64BigEndian(body[(BaseRecordSize + (i * sizeof(ulong)))..]);
+        peer.InitialSync.NewerLogs = newer;
+        OnDone(peer, hadPeerCaughtUp: body is [not 0, ..]);
     }
 
     /// <summary>Records that the peer has finished sending the messages that it had when the link came up.</summary>
@@ -163,15 +190,23 @@ internal sealed class InitialSyncTracker(
         return false;
     }
 
+    private void ResendCaughtUp()
+    {
+        foreach (var peer in peers.All)
+            if (peer.Connected) EnqueueCaughtUp(peer);
+    }
+
     /// <summary>
     /// Queues the <c>CaughtUp</c> record that ends the initial sync. It is sent after all current log entries and keyed
     /// values.
     /// </summary>
     private void EnqueueCaughtUp(Peer peer)
     {
-        var body = new byte[1 + sizeof(long)];
+        var body = new byte[BaseRecordSize + (NewerLogs.Count * sizeof(ulong))];
         body[0] = (byte)(HasCaughtUp ? 1 : 0);
         BinaryPrimitives.WriteInt64BigEndian(body.AsSpan(1), peer.InitialSync.KeysLost);
+        for (var i = 0; i < NewerLogs.Count; i++)
+            BinaryPrimitives.WriteUInt64BigEndian(body.AsSpan(BaseRecordSize + (i * sizeof(ulong))), NewerLogs[i]);
         peer.Outbox.EnqueueControl(new LinkRecord(RecordType.CaughtUp, null, body), log.Next, keys.Changes);
     }
 

@@ -84,6 +84,9 @@ internal sealed record RecoveredState(ulong Log, StoreExtentAndSize State, long 
     /// <summary>The last saved <see cref="WriteBatch.PeerPositions"/>, or null.</summary>
     public byte[]? PeerPositions { get; init; }
 
+    /// <summary>The last saved <see cref="WriteBatch.Departure"/>.</summary>
+    public DepartureRecord Departure { get; init; } = DepartureRecord.None;
+
     /// <summary>The last saved <see cref="WriteBatch.AgeClock"/>, or null.</summary>
     public byte[]? AgeClock { get; init; }
 
@@ -199,6 +202,9 @@ internal sealed record WriteBatch
     /// <summary>A snapshot of the positions of the peers without a store, or null to keep the stored one.</summary>
     public byte[]? PeerPositions { get; init; }
 
+    /// <summary>The members that worked after this node, or null to keep the stored record.</summary>
+    public DepartureRecord? Departure { get; init; }
+
     /// <summary>A snapshot of the <see cref="MessageAgeClock"/>, or null to keep the stored one.</summary>
     public byte[]? AgeClock { get; init; }
 
@@ -211,7 +217,7 @@ internal sealed record WriteBatch
     /// </summary>
     public long OffsetsCoverEnd { get; init; }
 
-    public bool IsEmpty => Progress is null && ResumePoints is null && PeerPositions is null
+    public bool IsEmpty => Progress is null && ResumePoints is null && PeerPositions is null && Departure is null
         && Messages.Count + Keys.Count + DeletedKeys.Count + EvictedTombstones.Count + Origins.Count
         + Checkpoints.Count + Subscribers.Count + DeadLetters.Count + DeadLetterCommands.Count == 0;
 }

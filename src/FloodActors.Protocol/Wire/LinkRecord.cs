@@ -73,6 +73,10 @@ internal enum RecordType : byte
     /// An optional 8 bytes count the keyed values and tombstones that the sender had received but not kept when the
     /// link was established. If that count has grown since the previous link, all keys are sent to that node again.
     /// </para>
+    /// <para>
+    /// Any further bytes are the 8-byte ids of the logs whose nodes worked after the sender had left. The record is
+    /// sent again without them once the sender has their work.
+    /// </para>
     /// </summary>
     CaughtUp = 25,
 

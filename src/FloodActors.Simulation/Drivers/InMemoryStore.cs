@@ -30,6 +30,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
     private byte[]? _progress;
     private byte[]? _peerPositions;
     private byte[]? _resumePoints;
+    private DepartureRecord _departure = DepartureRecord.None;
     private byte[]? _ageClock;
     private byte[]? _summary;
     private RetentionClock _retentionClock = new();
@@ -113,7 +114,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
         foreach (var (name, count) in _missed) copy._missed.Add(name, count);
         (copy._progress, copy._peerPositions, copy._resumePoints) = (_progress, _peerPositions, _resumePoints);
         (copy._watermarks, copy._first, copy._bytes, copy._startupCount) = (_watermarks, _first, _bytes, _startupCount);
-        (copy._ageClock, copy._summary) = (_ageClock, _summary);
+        (copy._ageClock, copy._summary, copy._departure) = (_ageClock, _summary, _departure);
         (copy._lostBefore, copy._maxAnnounceable) = (_lostBefore, _maxAnnounceable);
         copy._retentionClock = RetentionClock.Read(_retentionClock.Write(), Next);
         return copy;
@@ -148,6 +149,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
             Progress = _progress,
             PeerPositions = _peerPositions,
             ResumePoints = _resumePoints,
+            Departure = _departure,
             AgeClock = _ageClock,
             SummarySnapshot = _summary,
             EvictedTombstones = [.. _evictedTombstones.Values.OrderBy(removal => removal.Version)],
@@ -238,6 +240,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
         _progress = writeBatch.Progress ?? _progress;
         _peerPositions = writeBatch.PeerPositions ?? _peerPositions;
         _resumePoints = writeBatch.ResumePoints ?? _resumePoints;
+        _departure = writeBatch.Departure ?? _departure;
         (_ageClock, _summary) = (writeBatch.AgeClock ?? _ageClock, writeBatch.SummarySnapshot ?? _summary);
         var marks = writeBatch.KeyWatermarks;
         _watermarks = new KeyVersionWatermarks(

@@ -75,6 +75,7 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
             Progress = connection.BlobFact("progress"),
             ResumePoints = connection.BlobFact("resume_points"),
             PeerPositions = connection.BlobFact("peers"),
+            Departure = DepartureRecordCodec.Decode(connection.BlobFact("departure")),
             // The messages that an earlier build has stored keep the ages in its retention clock.
             AgeClock = connection.BlobFact("uptime_ages"),
             RetentionClockSnapshot = connection.BlobFact("ages"),
@@ -93,6 +94,8 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
         if (writeBatch.Progress is { } progress) connection.SetFact("progress").Set(2, progress).Run();
         if (writeBatch.ResumePoints is { } points) connection.SetFact("resume_points").Set(2, points).Run();
         if (writeBatch.PeerPositions is { } peers) connection.SetFact("peers").Set(2, peers).Run();
+        if (writeBatch.Departure is { } departure)
+            connection.SetFact("departure").Set(2, DepartureRecordCodec.Encode(departure)).Run();
         if (writeBatch.AgeClock is { } ages) connection.SetFact("uptime_ages").Set(2, ages).Run();
         if (writeBatch.SummarySnapshot is { } summary) WriteSummary(summary);
         _evictedTombstones.Write(writeBatch.EvictedTombstones, setup.MaxEvictedTombstones);

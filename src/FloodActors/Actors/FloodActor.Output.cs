@@ -63,6 +63,8 @@ public sealed partial class FloodActor
 
     void INodeDriver.LogWarning(string text) => _log.Warning("{Text}", text);
 
+    void INodeDriver.LogError(string text) => _log.Error("{Text}", text);
+
     void INodeDriver.Received(long from) => _diagnostics.Delivered(from);
 
     void INodeDriver.CountMessage(FloodMessage message) => _diagnostics.Topics.Count(message);

@@ -25,6 +25,9 @@ public sealed partial class Flood
     /// </summary>
     internal void NotifyStopping() => _stopping.Cancel();
 
+    /// <summary>Reports that the application has an outbox, so that the node does not wait for a newer store.</summary>
+    internal void NotifyOutbox() => Tell((node, at) => node.OnOutbox(at));
+
     /// <summary>
     /// Awaits a task that needs the initial sync. Logs a warning if the wait is long, and ends the wait after
     /// <see cref="NotifyStopping"/>.
@@ -38,7 +41,9 @@ public sealed partial class Flood
             if (node.Expected.StoreCopy.Status is not null) return; // the node logs the state of the copy
             Log.Warning(
                 "Flood '{Flood}': {Waiter} has waited {Seconds} s for the initial sync. {Advice}",
-                Name, waiter, LongWait.TotalSeconds, AdviceForSync(node.Expected.DescribeWait()));
+                Name, waiter, LongWait.TotalSeconds,
+                node.Expected.StaleStore.Status is { } stale
+                    ? $"The node is unready: {stale}" : AdviceForSync(node.Expected.DescribeWait()));
         }));
 
     private static string AdviceForSync(string? waitReason) => waitReason is not null

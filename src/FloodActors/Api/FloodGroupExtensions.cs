@@ -28,7 +28,8 @@ public static class FloodGroupExtensions
     /// <param name="options">The options; null for the defaults.</param>
     /// <param name="cancellation">Cancels the wait to join. It has no effect afterwards.</param>
     /// <returns>
-    /// The member, once its node has caught up with its peers, or has reached none of them for 30 seconds.
+    /// The member, once its node has caught up with its peers, or has reached none of them for 30 seconds and need not
+    /// wait for a newer store.
     /// </returns>
     /// <exception cref="InvalidOperationException">
     /// The flood has no store, or this node already has a member of the group.
@@ -93,7 +94,8 @@ public static class FloodGroupExtensions
     /// <param name="cancellation">Cancels the wait to join. It has no effect afterwards.</param>
     /// <returns>
     /// A handle to this node's participation in the task, once the node has caught up with its peers, or has reached
-    /// none of them for 30 seconds. Keep the handle until the application stops, because its disposal stops the task.
+    /// none of them for 30 seconds and need not wait for a newer store. Keep the handle until the application stops,
+    /// because its disposal stops the task.
     /// </returns>
     /// <exception cref="InvalidOperationException">
     /// The flood has no store, or this node already runs the task.

@@ -186,7 +186,7 @@ public sealed class AbsentReplicaTests
 
     private Instance Start(int id, bool usesDiscovery = false, string label = "")
     {
-        _network.Stores.TryAdd(id, []);
+        if (!_network.Stores.ContainsKey(id)) _network.AddStore(id);
         return usesDiscovery
             ? _network.StartReplica(id, Shop with { Seeds = [], Label = label }).Discover()
             : _network.StartReplica(id, Shop with { Label = label });

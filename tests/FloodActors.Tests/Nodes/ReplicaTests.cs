@@ -224,7 +224,7 @@ public sealed class ReplicaTests
         if (!hasSynced) _network.CutOff.Add(1);
         for (var id = 2; id <= 3; id++)
         {
-            _network.Stores[id] = [];
+            _network.AddStore(id);
             _network.StartReplica(id, settings);
         }
         _network.Advance(5);

@@ -54,8 +54,8 @@ internal sealed class InMemoryNodeNetwork(int seed)
     /// <summary>Whether a node's probe of its own address never ends.</summary>
     public bool DropsProbes { get; set; }
 
-    /// <summary>The stores by node. They outlive their nodes, but keep only the replication checkpoints.</summary>
-    public Dictionary<int, List<ReplicationCheckpoint>> Stores { get; } = [];
+    /// <summary>The stores by node. They outlive their nodes, but keep neither messages nor keyed values.</summary>
+    public Dictionary<int, RecoveredState> Stores { get; } = [];
 
     public TimeSpan WallClockOffset { get; set; }
 
@@ -81,6 +81,9 @@ internal sealed class InMemoryNodeNetwork(int seed)
         Running[id].Node.Start(At);
         return Running[id];
     }
+
+    /// <summary>Gives a node an empty store for its next start.</summary>
+    public void AddStore(int id) => Stores[id] = new RecoveredState((ulong)_random.NextInt64() | 1, default, Next: 0);
 
     public void Kill(int port)
     {
@@ -135,8 +138,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
                 settings, $"n{Id}", address, queue, new RejectedAppendCounters())
             {
                 Incarnation = Random(), Salt = Random(), SearchDomain = network.SearchDomain,
-                Stored = network.Stores.TryGetValue(Id, out var store)
-                    ? new RecoveredState(Random() | 1, default, Next: 0) { Checkpoints = [.. store] } : null,
+                Stored = network.Stores.GetValueOrDefault(Id),
             };
             Node = new Node(setup, this);
         }
@@ -152,6 +154,8 @@ internal sealed class InMemoryNodeNetwork(int seed)
         public List<FloodEvent> Events { get; } = [];
 
         public List<string> Warnings { get; } = [];
+
+        public List<string> Errors { get; } = [];
 
         /// <summary>The port of every dial since the start.</summary>
         public List<int> Dials { get; } = [];
@@ -214,6 +218,8 @@ internal sealed class InMemoryNodeNetwork(int seed)
         public void Raised(FloodEvent @event) => Events.Add(@event);
 
         public void LogWarning(string text) => Warnings.Add(text);
+
+        public void LogError(string text) => Errors.Add(text);
 
         public void OnUnusableSeed(PeerRefused refused)
         {
@@ -293,7 +299,12 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
         public void Write(WriteBatch writeBatch)
         {
-            _network.Stores[Id].AddRange(writeBatch.Checkpoints);
+            var store = _network.Stores[Id];
+            _network.Stores[Id] = store with
+            {
+                Checkpoints = [.. store.Checkpoints, .. writeBatch.Checkpoints],
+                Departure = writeBatch.Departure ?? store.Departure,
+            };
             _network._events.Enqueue(() => Node.OnStoreResponse(new StoreResponse.Written(default), _network.At));
         }
 

@@ -40,6 +40,8 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
 
     public StoreCopyMonitor StoreCopy { get; } = new(node);
 
+    public StaleStoreGuard StaleStore { get; } = new(node);
+
     public PeerStoreTracker PeerStores =>
         field ??= new(node, () => HasStoredPeers && (ExpectsLink || DialsListedPeer));
 
@@ -70,6 +72,13 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
     /// </summary>
     public bool ExpectsRecipients => ExpectsLink || _knowsDepartedMembers || node.At.Now < _expectsSuccessorUntil;
 
+    /// <summary>
+    /// True if the node may link with only some of the members, and with others after a restart. An Akka cluster
+    /// reports only the neighbours, so its overlay always counts as partial.
+    /// </summary>
+    public bool HasPartialOverlay =>
+        Directory?.Addresses.Except(node.Links.UpAddresses).Any() ?? ExpectsPeers is not null;
+
     /// <summary>True if the latest lookup lists an address that this node dials, other than its own.</summary>
     private bool DialsListedPeer => targets.Exists(
         target => target.Answer.Outcome != DialOutcome.AnsweredBySelf && IsListed(target.Address.Text));
@@ -87,8 +96,8 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
     public bool NeedsLookup => _unconfirmed.Count > 0;
 
     /// <summary>True if <c>stay-ready</c> applies, because an earlier run with this store has joined.</summary>
-    private bool MayResumeAlone =>
-        node.Settings.StayReady && HasStoredPeers && _views.Count > 0 && AloneAfter == TimeSpan.Zero;
+    private bool MayResumeAlone => node.Settings.StayReady && HasStoredPeers && _views.Count > 0
+        && AloneAfter == TimeSpan.Zero && !StaleStore.IsWaiting;
 
     /// <summary>
     /// True if another process answers at a listed or configured address. Without a link, the settings of the two nodes
@@ -131,7 +140,8 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
             _unconfirmed.Remove(address);
         }
         if (!listed.Contains(node.Address.Text)) return;
-        var isWaiting = !_hasJoined && !node.State.CatchUp.HasCaughtUp && !IsCopyingData && AloneAfter == TimeSpan.Zero;
+        var isWaiting = !_hasJoined && !node.State.CatchUp.HasCaughtUp && !IsCopyingData && AloneAfter == TimeSpan.Zero
+            && !StaleStore.IsWaiting;
         var unlinked = listed.Except(node.Links.UpAddresses).ToHashSet();
         Unreached.OnListed(isWaiting ? unlinked : [], Directory!, isWaitBounded: MayResumeAlone && !IsPeerAnswering);
         Unreached.WarnOfVacant(address => unlinked.Contains(address) && !HasLeft(address));
@@ -181,6 +191,7 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
     /// </summary>
     public void CheckCaughtUp()
     {
+        StaleStore.Update(isNewStore: !HasStoredPeers);
         var isWaiting = ExpectsPeers == true
             || targets.Exists(target => target.IsWantedBy(PeerSource.Application | PeerSource.Cluster))
             || (_views.Count > 0 && _views.Values.Any(ExpectsOthers));
@@ -198,7 +209,7 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
         if (node.State.StoredLog.HasStore) UpdateStoreCopy();
         // New replicas that have met only each other lack the data if a replica that they cannot reach has it.
         sync.Check(isWaiting, needsCaughtUpPeer: IsNewcomer && AloneAfter == TimeSpan.Zero
-            && _views.Values.Any(view => view.MissingReplicas is not null));
+            && _views.Values.Any(view => view.MissingReplicas is not null), StaleStore.IsWaiting);
         if (isLinked) (_waitingSince, _isReadyAlone) = (node.At.Now, sync.HasCaughtUp);
         // A sync with a client that is not a member, such as `flood send`, does not bring the flood's data.
         if (!_hasJoined && _views.Count > 0 && sync.HasCaughtUp)
