@@ -14,8 +14,16 @@ internal sealed partial class Subscribers
     {
         foreach (var subscriber in _allTopicSubscribers)
             if (subscriber.WantsDrops) Skip(subscriber, subscriber.AddDrop(message, maxBytes));
-        if (!isLimited) RecordLost(message, subscriber => (subscriber.Next, subscriber.DataEnd));
+        if (!isLimited) RecordLost(message, UnreadHistoryOf);
     }
+
+    /// <summary>
+    /// Returns the positions that a replay must still read from the topic buffers. An observer of all topics is
+    /// promised no particular history, so an eviction before its first message only makes its replay begin later.
+    /// </summary>
+    private static (long From, long Before) UnreadHistoryOf(Subscriber subscriber) =>
+        subscriber is { Topic: null, Description.IsObserver: true, DeliveredMessages: 0 }
+            ? default : (subscriber.Next, subscriber.DataEnd);
 
     /// <summary>
     /// Handles a message that is leaving memory and is not stored, for the subscribers that had not reached it.

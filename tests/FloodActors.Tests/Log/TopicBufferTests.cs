@@ -78,6 +78,27 @@ public sealed class TopicBufferTests
         Assert.Equal(["price 19998", "price 19999"], Delivered(node, prices));
     }
 
+    [Theory]
+    [InlineData(true, false, 0), InlineData(true, true, 1), InlineData(false, false, 1)]
+    public void Eviction_of_history_is_reported_unless_an_observer_has_received_nothing_yet(
+        bool isObserver, bool hasReceived, int skipped)
+    {
+        var node = NodeWithTraffic(capacity: 4);
+        var all = node.State.Subscribers.Add(wantsDrops: false, replay: true);
+        all.Description = new(Replay: true) { IsObserver = isObserver };
+        if (hasReceived)
+        {
+            all.RequestedCount = 1;
+            Assert.True(node.State.Subscribers.Pull(all, []));
+            Append(node, "orders", "order 3");
+        }
+
+        Append(node, "orders", "order 4");
+
+        Assert.Equal(
+            skipped, node.Notices(all).Select(notice => notice.Event).OfType<SubscriberLagged>().Sum(e => e.Skipped));
+    }
+
     [Fact]
     public void Slow_subscriber_receives_all_of_a_quiet_topic_and_a_count_of_messages_skipped_on_a_busy_one()
     {
