@@ -119,6 +119,8 @@ public sealed class StaggeredRestartTests : InFolder
     private async Task<GroupConsumer> FinishJobsOnLastAsync(Flood first, Flood second, Flood last)
     {
         Flood[] floods = [first, second, last];
+        // Without an outbox, a restarted node would itself wait for the last one, and its members could not join.
+        foreach (var flood in floods) flood.NotifyOutbox();
         await Task.WhenAll(floods.Select(flood => flood.WhenConnectedAsync(2))).WaitAsync(Eventually.DefaultTimeout);
         var members = await Task.WhenAll(floods.Select(JoinAsync));
         await WhenAllWorkAsync(members);
