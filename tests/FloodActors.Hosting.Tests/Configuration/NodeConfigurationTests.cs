@@ -146,7 +146,8 @@ public sealed class NodeConfigurationTests : InFolder
 
     [Theory]
     [InlineData("keep-for", "90d", "90d"), InlineData("keep-for", "1h", "7d"), InlineData("keep-for", "TODO", null)]
-    [InlineData("keep-unhandled", "90.00:00:00", "90.00:00:00"), InlineData("keep-bytes", "50 GB", "50 GB")]
+    [InlineData("keep-for", "90.00:00:00", "90.00:00:00"), InlineData("keep-bytes", "50 GB", "50 GB")]
+    [InlineData("keep-unhandled", "90d", "36500d")]
     public void Empty_variable_never_shortens_retention(string key, string value, string? expected) => Assert.All(
         [key, key.Replace('-', '_')],
         variable => Assert.Equal(

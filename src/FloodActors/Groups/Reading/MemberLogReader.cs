@@ -281,6 +281,8 @@ internal sealed class MemberLogReader(
             HasBacklog = hasBacklog,
             IsNewcomer = !isCaughtUp && await flood.Invoke(
                 node => node.Expected.IsNewcomer || node.State.StoreCopy.IsIncomplete).ConfigureAwait(false),
+            IsStale = !isCaughtUp
+                && await flood.Invoke(node => node.Expected.StaleStore.IsWaiting).ConfigureAwait(false),
         };
     }
 

@@ -120,7 +120,8 @@ internal sealed partial class GroupMemberStateMachine
         if (links.HasBacklog) _coordinator.OnBacklog();
         if (HasJoined || _coordinator.HasLeft) return;
         var (now, patience) = (_context.Now, _context.Timeouts.AbsentPeerMs);
-        if (links.Synced.Count + links.Syncing.Count > 0) _lastLinkedAt = now;
+        // The timeout for unreachable peers does not run while the store is stale, because finished work would repeat.
+        if (links.Synced.Count + links.Syncing.Count > 0 || links.IsStale) _lastLinkedAt = now;
         // A new node has nothing to resume, and would only start a second group beside the running one. A view
         // that was copied from a peer does not show that this node was a member.
         if (links.IsNewcomer && (View is null || !_hasOwnHistory)) return;

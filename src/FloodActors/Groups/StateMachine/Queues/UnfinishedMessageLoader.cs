@@ -58,6 +58,9 @@ internal sealed record PeerSyncSnapshot(
     /// <summary>Whether a new node has yet to find its flood, or has copied only part of a peer's log.</summary>
     public bool IsNewcomer { get; init; }
 
+    /// <summary>Whether the node waits for the members that worked after it had left.</summary>
+    public bool IsStale { get; init; }
+
     /// <summary>Whether the group's records may be waiting behind a backlog of other messages.</summary>
     public bool HasBacklog { get; init; }
 }
