@@ -84,7 +84,7 @@ internal sealed partial class Node
     public void Leave(ICompletion<FlushResult> answer, MonotonicAndWallTime at)
     {
         if (!Begin(at, answer) || !GracefulLeave.Begin(answer)) return;
-        Expected.StaleStore.OnLeaving(Expected.HasPartialOverlay);
+        Expected.StaleStore.OnLeaving(Expected.HasPartialOverlay, Expected.PeerStores.State);
         Expected.Directory?.Leave();
         RunPendingWork();
         _context.Links.RequestAcks();

@@ -6,6 +6,11 @@ namespace FloodActors.Storage;
 internal sealed record DepartureRecord(IReadOnlyList<RemainingWorker> Workers, bool SharesWork)
 {
     public static DepartureRecord None { get; } = new([], SharesWork: false);
+
+    /// <summary>The record of a member that was the last to leave, and therefore has the newest store.</summary>
+    public static DepartureRecord Last { get; } = None with { WasLast = true };
+
+    public bool WasLast { get; private init; }
 }
 
 /// <summary>A member in a <see cref="DepartureRecord"/>.</summary>

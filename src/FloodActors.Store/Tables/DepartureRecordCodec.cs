@@ -3,13 +3,16 @@ using FloodActors.Storage;
 namespace FloodActors.Store;
 
 /// <summary>
-/// Encodes the fact <c>departure</c>: one byte for <see cref="DepartureRecord.SharesWork"/>, and then each worker's
-/// log id and length-prefixed name.
+/// Encodes the fact <c>departure</c>: one byte for <see cref="DepartureRecord.SharesWork"/> or
+/// <see cref="DepartureRecord.WasLast"/>, and then each worker's log id and length-prefixed name.
 /// </summary>
 internal static class DepartureRecordCodec
 {
+    private const byte WasLast = 2;
+
     public static byte[] Encode(DepartureRecord departure)
     {
+        if (departure.WasLast) return [WasLast];
         using var bytes = new MemoryStream();
         using var writer = new BinaryWriter(bytes);
         writer.Write(departure.SharesWork);
@@ -25,6 +28,7 @@ internal static class DepartureRecordCodec
     public static DepartureRecord Decode(byte[]? bytes)
     {
         if (bytes is null) return DepartureRecord.None;
+        if (bytes is [WasLast]) return DepartureRecord.Last;
         using var reader = new BinaryReader(new MemoryStream(bytes));
         try
         {

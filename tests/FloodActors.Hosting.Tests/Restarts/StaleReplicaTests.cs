@@ -56,14 +56,14 @@ public sealed class StaleReplicaTests : InFolder, IAsyncLifetime
         await WaitUntilReady(await StartAsync("first"));
     }
 
-    [Fact]
-    public async Task Replica_that_left_last_starts_alone()
+    [Theory, InlineData("first"), InlineData("second")]
+    public async Task Replica_that_left_last_starts_alone(string last)
     {
         var (first, second) = await StartBothAsync();
-        await StopAsync(second);
-        await StopAsync(first);
+        await StopAsync(last == "first" ? second : first);
+        await StopAsync(last == "first" ? first : second);
 
-        await WaitUntilReady(await StartAsync("first"));
+        await WaitUntilReady(await StartAsync(last));
     }
 
     [Fact]

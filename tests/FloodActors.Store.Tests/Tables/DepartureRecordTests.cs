@@ -18,6 +18,8 @@ public sealed class DepartureRecordTests : StoreTestBase
             var stored = disk.Load().Departure;
             Assert.True(stored.SharesWork);
             Assert.Equal(workers, stored.Workers);
+            disk.Write(new WriteBatch { Departure = DepartureRecord.Last });
+            Assert.True(disk.Load().Departure.WasLast);
             disk.Write(new WriteBatch { Departure = DepartureRecord.None });
         }
         using (var disk = Open()) Assert.True(disk.Load().Departure is { Workers: [], SharesWork: false });

@@ -51,6 +51,13 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
     /// <summary>The value of <c>alone-after</c>, for which the first seed has its own default.</summary>
     public TimeSpan AloneAfter { get; set; } = node.Settings.AloneAfter;
 
+    /// <summary>
+    /// The first seed may start a flood alone, as in Akka.Cluster. Before that, the members of a running flood need
+    /// time to notice that their link to its previous process is dead, and to dial again.
+    /// </summary>
+    public TimeSpan FirstSeedWait => node.Settings.AloneAfter > TimeSpan.Zero
+        ? node.Settings.AloneAfter : node.Settings.PeerTimeout + node.Settings.RedialMax;
+
     /// <summary>True if the store shows that an earlier run has completed a sync with a peer.</summary>
     public bool HasStoredPeers { get; set; }
 
@@ -229,13 +236,18 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
 
     private bool HasLeft(string address) => _met.GetValueOrDefault(address).HasLeft;
 
-    /// <summary>Ends a restarted member's wait for a peer after <see cref="RejoinWaitMs"/> of silence.</summary>
+    /// <summary>
+    /// Ends a restarted member's wait for a peer after <see cref="RejoinWaitMs"/> of silence. The member that left last
+    /// has the newest store, so it waits only as long as the first seed.
+    /// </summary>
     private bool TryResumeAlone()
     {
-        if (!MayResumeAlone) return false;
+        if (!MayResumeAlone && !StaleStore.WasLast) return false;
         if (IsPeerAnswering) RestartWait();
-        if (node.At.Now - _waitingSince < RejoinWaitMs) return false;
-        _hasJoined = true;
+        var waitMs = StaleStore.WasLast ? FirstSeedWait.TotalMilliseconds : RejoinWaitMs;
+        if (node.At.Now - _waitingSince < waitMs) return false;
+        _hasJoined = _views.Count > 0;
+        if (StaleStore.WasLast) return true;
         node.Driver.LogWarning(
             $"No member has answered for {RejoinWaitMs / 1000} s, so this node becomes ready with the data in its "
             + "store (flood.stay-ready). If other members are running, that data is outdated: check the network");

@@ -61,7 +61,7 @@ internal sealed class SeedOverlay
         _seeds = [.. _configured];
         Members = dialer.Expected.OpenDirectory(_seeds);
         SharedAddress = new SharedAddressDetector(node, Members);
-        _startsAloneAt = node.At.Now + (long)FirstSeedWait.TotalMilliseconds;
+        _startsAloneAt = node.At.Now + (long)dialer.Expected.FirstSeedWait.TotalMilliseconds;
         node.State.Deadlines.TickWhile(() => !_isSettled);
         Tick();
     }
@@ -69,13 +69,6 @@ internal sealed class SeedOverlay
     public MemberDirectory Members { get; }
 
     public SharedAddressDetector SharedAddress { get; }
-
-    /// <summary>
-    /// The first seed may start a flood alone, as in Akka.Cluster. Before that, the members of a running flood need
-    /// time to notice that their link to its previous process is dead, and to dial again.
-    /// </summary>
-    private TimeSpan FirstSeedWait => _node.Settings.AloneAfter > TimeSpan.Zero
-        ? _node.Settings.AloneAfter : _node.Settings.PeerTimeout + _node.Settings.RedialMax;
 
     /// <summary>Passes the result of a lookup to the seeds with that host name, and dials the new addresses.</summary>
     public void OnResolved(string host, IReadOnlyList<IPAddress> addresses, IReadOnlyList<IPAddress> local)
@@ -163,7 +156,7 @@ internal sealed class SeedOverlay
         var self = _node.Address.Text;
         var isFirst = _aliases.Resolve(_configured[0]) == self && _node.Settings.Peers.Count == 0
             && !SharedAddress.IsNameShared;
-        _dialer.Expected.AloneAfter = isFirst ? FirstSeedWait : _node.Settings.AloneAfter;
+        _dialer.Expected.AloneAfter = isFirst ? _dialer.Expected.FirstSeedWait : _node.Settings.AloneAfter;
         // An answer without this node is older than this node, and may therefore omit running replicas too.
         var isOnly = (isFirst && known.Count == 0) || firstName?.Replicas.Distinct().SequenceEqual([self]) == true;
         var listed = _names.SelectMany(name => name.Listed).ToHashSet();

@@ -29,6 +29,9 @@ internal sealed class StaleStoreGuard(NodeServices node)
     /// <summary>True while the node must neither complete its initial sync nor start any work.</summary>
     public bool IsWaiting => _departure.SharesWork || _waitingPeer is not null;
 
+    /// <summary>True if the node was the last worker to leave, and has met no other store since.</summary>
+    public bool WasLast => _departure.WasLast;
+
     /// <summary>Says what the node waits for, and how to end the wait. Null unless <see cref="IsWaiting"/>.</summary>
     public string? Status => !IsWaiting ? null : UntrustedTextSanitizer.EscapeMessage(
         (_departure.SharesWork
@@ -61,7 +64,7 @@ internal sealed class StaleStoreGuard(NodeServices node)
         // The setting applies, but not the first seed's default, which must not let a stale first seed start alone.
         var aloneAfter = node.Settings.AloneAfter;
         var mayIgnore = _hasOutbox || (aloneAfter > TimeSpan.Zero && WaitedMs >= aloneAfter.TotalMilliseconds);
-        if (_departure.Workers.Count > 0 && (mayIgnore || HasCaughtUpWithWorkers()))
+        if (WasLast ? LinkedStores.Any() : _departure.Workers.Count > 0 && (mayIgnore || HasCaughtUpWithWorkers()))
             Restore(node.Durability.WriteBuffer.UnsavedDeparture = DepartureRecord.None);
         _waitingPeer = isNewStore && !mayIgnore && !node.State.CatchUp.HasCaughtUp ? FindWaitingPeer() : null;
         if (!IsWaiting || _hasLoggedError || WaitedMs < ErrorAfterMs
@@ -72,13 +75,18 @@ internal sealed class StaleStoreGuard(NodeServices node)
 
     /// <summary>Records the linked members that still work. A node that is waiting keeps its earlier record.</summary>
     /// <param name="hasPartialOverlay">See <see cref="ExpectedMembers.HasPartialOverlay"/>.</param>
-    public void OnLeaving(bool hasPartialOverlay)
+    /// <param name="stores">Whether other stores are linked or expected back.</param>
+    public void OnLeaving(bool hasPartialOverlay, PeerStoreState stores)
     {
-        if (IsWaiting || _hasOutbox || !LinkedStores.Any()) return;
-        // The next run could get only neighbours without a store, and would then wait although the workers are running.
-        if (hasPartialOverlay
-            && node.Links.All.Exists(link => link is { IsUp: true, Peer: { IsStream: false, LogId: 0 } })) return;
+        if (IsWaiting || _hasOutbox || !node.State.StoredLog.HasStore) return;
         var groups = GroupsByIncarnation();
+        var neighbours = node.Links.All.FindAll(link => link is { IsUp: true, Peer.IsStream: false });
+        var isAlone = neighbours.Count == 0 && stores == PeerStoreState.None && !hasPartialOverlay;
+        if (isAlone && _departure.Workers.Count == 0 && node.State.CatchUp.HasCaughtUp
+            && groups.Contains(node.Self.Incarnation))
+            node.Durability.WriteBuffer.UnsavedDeparture = DepartureRecord.Last;
+        // The next run could get only neighbours without a store, and would then wait although the workers are running.
+        if (hasPartialOverlay && neighbours.Exists(link => link.Peer!.LogId == 0)) return;
         var own = groups[node.Self.Incarnation].ToHashSet();
         var workers = LinkedStores.Where(peer => groups.Contains(peer.Incarnation)).ToList();
         if (workers.Count == 0) return;

@@ -39,15 +39,38 @@ public sealed class StaleStoreTests
         Assert.Null(first.Node.Stats().StaleStoreWait);
     }
 
-    [Fact]
-    public void Last_member_to_leave_starts_alone_and_does_so_again_as_a_lone_instance()
+    [Theory, InlineData(1, 2), InlineData(2, 1)]
+    public void Last_member_to_leave_starts_alone_and_does_so_again_as_a_lone_instance(int last, int other)
     {
         StartWorkers(1, 2);
-        LeaveInTurn(2, 1);
-        StartWorkers(1);
-        LeaveInTurn(1);
-        Start(1);
-        Assert.Equal([1], Ready);
+        LeaveInTurn(other, last);
+        StartWorkers(last);
+        LeaveInTurn(last);
+        Start(last);
+        Assert.Equal([last], Ready);
+        Assert.Empty(_network.Running[last].Errors);
+    }
+
+    [Fact]
+    public void Member_is_no_longer_the_last_once_it_has_met_another_store()
+    {
+        StartWorkers(1, 2);
+        LeaveInTurn(1, 2);
+        StartWorkers(1, 2);
+        foreach (var id in (int[])[1, 2]) _network.Kill(id);
+        Start(2);
+        Assert.Empty(Ready);
+    }
+
+    [Fact]
+    public void Member_that_has_lost_a_peer_without_a_leave_is_not_the_last()
+    {
+        StartWorkers(1, 2);
+        _network.Kill(1);
+        _network.Advance(10);
+        LeaveInTurn(2);
+        Start(2);
+        Assert.Empty(Ready);
     }
 
     [Fact]
