@@ -32,7 +32,7 @@ internal sealed partial class KeyMap
     {
         if (change.Version >= MessageHeader.MaxVersion) return VersionsUsedUp;
         var isAddition = !MessageHeader.IsRemoval(change.Header) && _table.Find(change.Header)?.IsRemoved != false;
-        return isAddition && _table.IsScheduleFull ? ScheduleFull(change) : null;
+        return isAddition && Schedule.IsFull ? ScheduleFull(change) : null;
     }
 
     /// <summary>Returns the changed entry, or null if the change is refused or is not newer than the entry.</summary>

@@ -41,7 +41,7 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     // Scheduled messages have their own dictionary, so that a scan of the other keys does not pass them.
     private readonly Dictionary<byte[], KeyEntry> _scheduledEntries = new(Utf8NameComparer.Comparer);
 
-    // Twice the limit for local calls, so that there is room for what other nodes have accepted concurrently.
+    // Twice the highest limit for local calls, so that there is room for what other nodes have accepted concurrently.
     private readonly KeyQuota _scheduled = new(2 * ScheduleIndex.MaxCount, 2 * ScheduleIndex.MaxBytes);
     private bool _areUsersCrowded;
 
@@ -106,8 +106,6 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     public IReadOnlyCollection<KeyEntry> ScheduledValues => _scheduledEntries.Values;
 
     public ScheduleIndex Schedule => field ??= new(_scheduled, Topics);
-
-    public bool IsScheduleFull => Schedule.Usage >= 1;
 
     /// <summary>Finds the entry for the key in a header.</summary>
     public KeyEntry? Find(ReadOnlySpan<byte> header)
@@ -187,9 +185,8 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
         ? $"its topic has reached the limit of {max} keys in flood.topics: remove some, or raise the limit on all "
             + $"nodes"
         : ReservedTopics.IsScheduled(header)
-        ? $"{_scheduled.LiveCount} messages of {_scheduled.LiveBytes} bytes are scheduled, and the limits are "
-            + $"{ScheduleIndex.MaxCount} messages and {ScheduleIndex.MaxBytes >> 20} MiB: cancel some, or schedule "
-            + "messages closer to their due time"
+        ? $"{_scheduled.LiveCount} messages of {_scheduled.LiveBytes} bytes are scheduled, and the limit is "
+            + Schedule.DescribeLimits()
         : $"this node has {UserCount} keys of {Bytes} bytes: remove some, or raise flood.keys.max-count or "
             + "flood.keys.max-bytes on all nodes";
 

@@ -1,3 +1,5 @@
+using FloodActors.Retention;
+
 namespace FloodActors.Keys;
 
 /// <summary>
@@ -11,7 +13,7 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     /// <summary>The number of waiting messages from which a node refuses to schedule more.</summary>
     public const int MaxCount = 200_000;
 
-    /// <summary>The limit on the accounted size of the waiting messages.</summary>
+    /// <summary>The highest <see cref="LimitBytes"/>.</summary>
     public const long MaxBytes = 256 << 20;
 
     /// <summary>How many tombstones stay in the key table. Older ones become <see cref="EvictedTombstones"/>.</summary>
@@ -35,6 +37,9 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     private readonly SortedSet<ScheduledMessage> _retries = new(OrderBy(message => message.RetryAt!.Value));
     private readonly HashSet<KeyEntry> _unreadable = [];
 
+    // The due messages of each topic whose backlog was full, in the order of _waiting. No set is empty.
+    private readonly Dictionary<string, SortedSet<ScheduledMessage>> _blocked = [];
+
     /// <summary>Called for the first value or tombstone, and when a new message is the next to become due.</summary>
     public Action? Changed { get; set; }
 
@@ -44,9 +49,17 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     /// <summary>The earliest due time of the messages without a failed attempt, in UTC ticks.</summary>
     public long NextDueTicks => _waiting.Min?.DueTicks ?? long.MaxValue;
 
-    /// <summary>The share of <see cref="MaxCount"/> or <see cref="MaxBytes"/> in use, whichever is larger.</summary>
+    /// <summary>
+    /// The accounted size from which this node refuses to schedule more. It does not apply to the messages that come
+    /// from a peer or from the store, because those have been accepted.
+    /// </summary>
+    public long LimitBytes { get; private set; } = MaxBytes;
+
+    /// <summary>The share of <see cref="MaxCount"/> or <see cref="LimitBytes"/> in use, whichever is larger.</summary>
     public double Usage =>
-        Math.Min(1, Math.Max((double)quota.LiveCount / MaxCount, (double)quota.LiveBytes / MaxBytes));
+        Math.Min(1, Math.Max((double)quota.LiveCount / MaxCount, (double)quota.LiveBytes / LimitBytes));
+
+    public bool IsFull => Usage >= 1;
 
     /// <summary>True while a message waits for another attempt on this node.</summary>
     public bool HasRetries => _retries.Count > 0;
@@ -60,6 +73,17 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     /// <summary>All messages, in no order.</summary>
     public IReadOnlyCollection<ScheduledMessage> Messages => _messages.Values;
 
+    /// <summary>
+    /// Limits the schedule to a quarter of the heap. A small message takes half as much again as its accounted size,
+    /// and the log, the application and the garbage collector need the rest.
+    /// </summary>
+    public void FitToHeap(long heapLimitBytes) => LimitBytes = Math.Min(MaxBytes, heapLimitBytes / 4);
+
+    /// <summary>States the limits, and what an operator can do about them.</summary>
+    public string DescribeLimits() => $"{MaxCount} messages or {LimitBytes >> 20} MiB"
+        + (LimitBytes < MaxBytes ? ", a quarter of the heap limit: raise the process's memory limit, " : ": ")
+        + "cancel some messages, or schedule them closer to their due time";
+
     public ScheduledMessage? FindJob(MessageId id) => _jobs.GetValueOrDefault(id);
 
     public ScheduledMessage? Find(KeyEntry entry) => _messages.GetValueOrDefault(entry);
@@ -69,14 +93,14 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     /// </summary>
     public void Withhold(ScheduledMessage message, long now)
     {
-        if (!QueueOf(message).Remove(message)) return; // replaced or cancelled meanwhile
+        if (!Dequeue(message)) return; // replaced or cancelled meanwhile
         message.RetryAt = now + RetryMs;
         _retries.Add(message);
     }
 
     public void OnChanged(KeyEntry entry)
     {
-        if (_messages.Remove(entry, out var replaced)) QueueOf(replaced).Remove(replaced);
+        if (_messages.Remove(entry, out var replaced)) Dequeue(replaced);
         replaced?.IsSuperseded = true;
         if (replaced?.JobId is { } replacedJob) _jobs.Remove(replacedJob);
         _unreadable.Remove(entry);
@@ -90,10 +114,21 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     }
 
     /// <summary>Returns the next messages to publish. Retries come last, so that they delay no other message.</summary>
-    public List<ScheduledMessage> NextBatch(MonotonicAndWallTime at)
+    /// <param name="at">The current time.</param>
+    /// <param name="backlogs">Tells which topics are still full. If it is null, none is.</param>
+    public List<ScheduledMessage> NextBatch(MonotonicAndWallTime at, GroupBacklogs? backlogs = null)
     {
+        var due = _waiting.TakeWhile(message => message.DueTicks <= at.WallTicks);
+        if (_blocked.Count > 0)
+            foreach (var message in due.Where(message => _blocked.ContainsKey(message.Topic)).ToList())
+            {
+                _waiting.Remove(message);
+                Block(message, _blocked[message.Topic].Min!.Error);
+            }
         var (batch, bytes) = (new List<ScheduledMessage>(), 0L);
-        foreach (var message in _waiting.TakeWhile(message => message.DueTicks <= at.WallTicks)
+        foreach (var message in _blocked.Values
+            .Where(queue => backlogs?.Check(MessageHeader.TopicOf(queue.Min!.Header.Span)) is null)
+            .SelectMany(queue => queue).Concat(due)
             .Concat(_retries.TakeWhile(message => message.RetryAt <= at.Now)))
         {
             batch.Add(message);
@@ -112,7 +147,12 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     {
         if (result is Appended { PeerDisks: > 0 }) return true;
         if (result is Appended { IsOnDisk: true } && (requiredPeers == 0 || !HasRoomToKeep)) return true;
-        if (!QueueOf(message).Remove(message)) return false; // replaced or cancelled meanwhile
+        if (!Dequeue(message)) return false; // replaced or cancelled meanwhile
+        if (result is Rejected { Rejection: (RejectReason.BacklogFull, var why) })
+        {
+            Block(message, why);
+            return false;
+        }
         (message.RetryAt, message.Error) = (now + RetryMs, (result as Rejected)?.Rejection.Message);
         message.IsStoredHere = result is Appended { IsOnDisk: true };
         if (result is Appended) message.UnconfirmedCount++;
@@ -124,11 +164,12 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     public TimeSpan OverdueBy(long wallTicks)
     {
         var oldest = _retries.Aggregate(wallTicks, (ticks, message) => Math.Min(ticks, message.OverdueFromTicks));
-        foreach (var message in _waiting)
-        {
-            if (message.DueTicks >= oldest) break;
-            oldest = Math.Min(oldest, message.OverdueFromTicks);
-        }
+        foreach (var queue in _blocked.Values.Append(_waiting))
+            foreach (var message in queue)
+            {
+                if (message.DueTicks >= oldest) break;
+                oldest = Math.Min(oldest, message.OverdueFromTicks);
+            }
         return TimeSpan.FromTicks(wallTicks - oldest);
     }
 
@@ -139,6 +180,8 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     /// <summary>Describes a message that needs an operator, or returns null.</summary>
     public string? DescribeProblem(long wallTicks)
     {
+        if (_blocked.Values.FirstOrDefault()?.Min is { } blocked)
+            return $"the scheduled message {NameOf(blocked)} is due, and waits for room: {blocked.Error}";
         if (_retries.FirstOrDefault(message => message.Error is not null) is { } rejected)
             return $"the scheduled message {NameOf(rejected)} is rejected: {rejected.Error}";
         if (_retries.Select(DescribeUnconfirmed).FirstOrDefault(text => text is not null) is { } unconfirmed)
@@ -173,6 +216,22 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
             return order != 0 ? order : left.Header.AsSpan().SequenceCompareTo(right.Header);
         });
 
-    private SortedSet<ScheduledMessage> QueueOf(ScheduledMessage message) =>
-        message.RetryAt is null ? _waiting : _retries;
+    /// <summary>Keeps a due message until its topic has room. The topic's later messages queue behind it.</summary>
+    private void Block(ScheduledMessage message, string? why)
+    {
+        (message.RetryAt, message.Error) = (null, why);
+        if (!_blocked.TryGetValue(message.Topic, out var queue))
+            _blocked[message.Topic] = queue = new(_waiting.Comparer);
+        queue.Add(message);
+    }
+
+    /// <summary>Removes a message from the queue that holds it. Returns false if none does.</summary>
+    private bool Dequeue(ScheduledMessage message)
+    {
+        if (message.RetryAt is not null) return _retries.Remove(message);
+        if (_waiting.Remove(message)) return true;
+        if (!_blocked.TryGetValue(message.Topic, out var queue) || !queue.Remove(message)) return false;
+        if (queue.Count == 0) _blocked.Remove(message.Topic);
+        return true;
+    }
 }

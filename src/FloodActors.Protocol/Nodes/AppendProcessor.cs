@@ -158,10 +158,14 @@ internal sealed class AppendProcessor(
             ? null : node.State.Validation.CheckAppend(request with { Header = header }));
 
     /// <summary>Refuses a message of a topic whose backlog is full. A repeat takes no room.</summary>
-    private FloodRejection? CheckRoom(in AppendRequest request) =>
-        node.State.Backlogs.Check(MessageHeader.TopicOf(request.Header)) is { } rejection
-        && !(node.Settings.MessageId == MessageIdMode.Content && node.State.HasSeen(request.ContentId))
-            ? rejection : null;
+    private FloodRejection? CheckRoom(in AppendRequest request)
+    {
+        var refusal = request.Sequence?.Refusal ?? node.State.Backlogs.Check(MessageHeader.TopicOf(request.Header));
+        if (refusal is null
+            || (node.Settings.MessageId == MessageIdMode.Content && node.State.HasSeen(request.ContentId))) return null;
+        request.Sequence?.Refusal = refusal;
+        return refusal;
+    }
 
     /// <summary>
     /// Returns a copy of the header with the append time. Consecutive appends with the same header and time share it.

@@ -59,7 +59,7 @@ internal sealed partial class Node
     public List<ScheduledMessage> TakeScheduledBatch(long scheduleTicks, MonotonicAndWallTime at)
     {
         if (!Begin(at)) return [];
-        var batch = State.Keys.Schedule.NextBatch(at with { WallTicks = scheduleTicks });
+        var batch = State.Keys.Schedule.NextBatch(at with { WallTicks = scheduleTicks }, State.Backlogs);
         foreach (var message in batch)
         {
             if (!message.IsStoredHere) message.AttemptPosition = State.Log.Next;

@@ -32,8 +32,7 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
         if (Schedule.Usage > ScheduleIndex.NearlyFull)
             problems.Add(
                 $"the schedule is {(int)(100 * Schedule.Usage)}% full, and refuses new messages at "
-                + $"{ScheduleIndex.MaxCount} messages or {ScheduleIndex.MaxBytes >> 20} MiB: cancel some, or schedule "
-                + "messages closer to their due time");
+                + Schedule.DescribeLimits());
         if (MayBeRestarting || !node.State.CatchUp.HasCaughtUp || CountUnreplicated() is not (> 0 and var count))
             return problems;
         problems.Add(

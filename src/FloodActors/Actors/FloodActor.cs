@@ -86,6 +86,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         }
         _diagnostics.Start();
         _node.State.Retention.JoinBudget(ProcessMemory.Budget);
+        _node.State.Keys.Schedule.FitToHeap(ProcessMemory.HeapLimitBytes);
         _validatorWatchdog = _shared.Validator?.StartWatchdog(Context.System.Scheduler);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, Tick.Interval);
         if (_shared.Callbacks is { } callbacks) SubscribeFromStart(callbacks);

@@ -22,12 +22,14 @@ internal static class ProcessMemory
 
     private const long MaxServerReserveBytes = 256L << 20;
 
+    /// <summary>The heap limit, or the physical memory if there is no limit.</summary>
+    public static long HeapLimitBytes { get; } = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+
     /// <summary>
-    /// The budget of all floods in this process: 40% of the heap limit, or of the physical memory if there is no limit.
-    /// The rest is for the application, messages in transit and uncollected garbage.
+    /// The budget of all floods in this process: 40% of <see cref="HeapLimitBytes"/>. The rest is for the schedule, the
+    /// application, messages in transit and uncollected garbage.
     /// </summary>
-    public static MemoryBudget Budget { get; } =
-        new(GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 5 * 2) { SampleHeap = SampleHeap };
+    public static MemoryBudget Budget { get; } = new(HeapLimitBytes / 5 * 2) { SampleHeap = SampleHeap };
 
     private static (HeapSample Full, HeapSample Latest) SampleHeap()
     {

@@ -1,3 +1,4 @@
+using System.Text;
 using FloodActors.Ingest;
 using FloodActors.Keys;
 using FloodActors.Nodes;
@@ -26,7 +27,8 @@ internal sealed class DeferredAppender(Flood flood)
 
     /// <summary>
     /// Appends messages from <see cref="Defer"/> and encoded changes of the schedule, in order. The results end before
-    /// the first message that a full append queue or a rate limit has rejected; the caller retries from there.
+    /// the first message that a full append queue or a rate limit has rejected; the caller retries from there. If a
+    /// topic has no room for a message, its later messages are rejected too.
     /// </summary>
     /// <exception cref="FloodRejectedException">The node is leaving, or the node or its store has failed.</exception>
     public async Task<AppendResult[]> AppendAsync(
@@ -35,12 +37,12 @@ internal sealed class DeferredAppender(Flood flood)
         var batch = messages.ToList();
         foreach (var topic in batch.Select(JobTopicOf).OfType<string>().Distinct())
             await flood.Services.Ledger.EnsureJobGroupAsync(topic).ConfigureAwait(false);
-        var appends = new List<Task<AppendResult>>();
+        var (appends, sequences) = (new List<Task<AppendResult>>(), new Dictionary<string, AppendSequence>());
         // Concurrent appends keep their order, and share one fsync.
         foreach (var (kind, header, body) in batch)
         {
             var append = ScheduleChange.TryDecode(header, body) is { } change
-                ? flood.Services.Schedule.ChangeAsync(change) : AppendAsync(kind, header, body, until);
+                ? flood.Services.Schedule.ChangeAsync(change) : AppendAsync(kind, header, body, until, sequences);
             appends.Add(append);
             // Stop if the append queue is full, because a later message might find room and overtake this one.
             if (append.IsCompleted && IsThrottled(await append.ConfigureAwait(false))) break;
@@ -63,6 +65,13 @@ internal sealed class DeferredAppender(Flood flood)
     public Task<(PeerStoreState Stores, long LogEnd)> GetStoresAsync() =>
         flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next));
 
+    /// <summary>
+    /// Returns whether the node would accept a new message of a topic now. <see cref="ReservedTopics.Scheduled"/>
+    /// stands for the schedule.
+    /// </summary>
+    public Task<bool> HasRoomAsync(string topic) => flood.Invoke(node => topic == ReservedTopics.Scheduled
+        ? !node.State.Keys.Schedule.IsFull : node.State.Backlogs.Check(Encoding.UTF8.GetBytes(topic)) is null);
+
     /// <summary>Returns the topic of a job, or of a change that schedules one; otherwise null.</summary>
     private static string? JobTopicOf((PayloadKind Kind, byte[] Header, byte[] Body) message)
     {
@@ -80,7 +89,8 @@ internal sealed class DeferredAppender(Flood flood)
     /// have encoded it. If the append queue rejects the message, the task is already complete.
     /// </summary>
     private async Task<AppendResult> AppendAsync(
-        PayloadKind kind, byte[] header, byte[] body, DurabilityLevel until)
+        PayloadKind kind, byte[] header, byte[] body, DurabilityLevel until,
+        Dictionary<string, AppendSequence> sequences)
     {
         if (body.Length > flood.Settings.MaxMessageSize)
             return new Rejected(flood.Reject(PayloadCodec.TooLarge(body.Length, flood.Settings.MaxMessageSize)));
@@ -88,9 +98,11 @@ internal sealed class DeferredAppender(Flood flood)
             || MessageHeader.AppendedAt(header) is null || NonceEnvelope.NonceOf(header, kind, body) is null)
             return new Rejected(flood.Reject(new FloodRejection(
                 RejectReason.NotSerializable, "The encoded message is damaged. Delete it, and publish it again.")));
+        var topic = Encoding.UTF8.GetString(MessageHeader.TopicOf(header));
+        if (!sequences.TryGetValue(topic, out var sequence)) sequences[topic] = sequence = new AppendSequence();
         var request = new AppendRequest(kind, body, IdOf(kind, header, body), null)
         {
-            Header = header, Until = until with { EndsWhenRefused = true },
+            Header = header, Until = until with { EndsWhenRefused = true }, Sequence = sequence,
         };
         var result = await flood.EnqueueAsync(new PreparedAppend(null, request)).ConfigureAwait(false);
         if (!flood.Throttle.IsOpen && result is Appended { IsNew: true })

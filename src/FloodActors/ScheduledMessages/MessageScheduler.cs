@@ -139,6 +139,8 @@ internal sealed class MessageScheduler
                 // End the batch if appends were throttled or no peer confirmed them. The next batch chooses its
                 // durability level from the links that are up by then.
                 if (appended.Length < chunk.Length || (appended[^1] as Appended)?.PeerDisks < until.Peers) break;
+                // The next chunk could find room in a full topic, and overtake the rejected messages.
+                if (appended.Any(result => result is Rejected { Rejection.Reason: RejectReason.BacklogFull })) break;
             }
         }
         finally

@@ -31,6 +31,9 @@ internal readonly record struct AppendRequest(
     /// <summary>If set, the request is not a message. The node calls the action when it reaches the request.</summary>
     public Action? Marker { get; init; }
 
+    /// <summary>The appends that this one must not overtake, or null.</summary>
+    public AppendSequence? Sequence { get; init; }
+
     public bool HasKey => Header is not null && !MessageHeader.KeyOf(Header).IsEmpty;
 
     /// <summary>The bytes that count against <c>append-queue-bytes</c>.</summary>
@@ -38,6 +41,16 @@ internal readonly record struct AppendRequest(
 
     /// <summary>The accounted size that the message will have in the log, in bytes.</summary>
     public long AccountedSize => Body.Length + FloodMessage.Overhead + (Header?.Length ?? 0);
+}
+
+/// <summary>
+/// Concurrent appends to one topic that must keep their order. Once the topic has had no room for one of them, the node
+/// refuses the later ones too, even if it has found room meanwhile.
+/// </summary>
+internal sealed class AppendSequence
+{
+    /// <summary>The first refusal for lack of room. Only the node uses this property.</summary>
+    public FloodRejection? Refusal { get; set; }
 }
 
 /// <summary>
