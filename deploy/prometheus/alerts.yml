@@ -271,8 +271,8 @@ groups:
         annotations:
           summary: "The outbox of {{ $labels.flood_outbox }} has {{ printf \"%.0f\" $value }} waiting rows, and the
             oldest is over a minute old."
-          description: "The relay is not running or is behind, or no second store confirms its messages. See
-            `flood groups` and the flood-live health check."
+          description: "The relay is not running or is behind, a topic or the schedule is full, or no second store
+            confirms the messages. See `flood groups` and the flood-live health check."
       - alert: FloodOutboxRejectedRows
         expr: max by (job, namespace, flood_name, flood_outbox) (flood_outbox_rejected) > 0
         labels:
@@ -304,7 +304,8 @@ groups:
         annotations:
           summary: "The schedule of {{ $labels.flood_name }} is {{ $value | humanizePercentage }} full."
           description: "At the limit, ScheduleAsync refuses messages. `flood scheduled` lists the waiting messages.
-            Cancel those that are not needed, or schedule messages closer to their due time."
+            Cancel those that are not needed, or schedule messages closer to their due time. A heap limit below 1 GiB
+            lowers the schedule's limit."
       - alert: FloodScheduleOverdue
         # FloodGroupPauseForgotten covers a paused scheduler.
         expr: >-

@@ -46,15 +46,16 @@ public class FloodOutboxMessage
     /// Says why the row is still in the table. It is 0 for a new row. A positive value means that the relay (the
     /// service that publishes the rows) has tried the row and left it, because the message was rejected, is not yet
     /// replicated, or belongs to another flood. That value is a random id of the relay's run. Set it to 0 to retry a
-    /// rejected row. With <see cref="FloodOutboxOptions.KeepUntilFinished"/>, -1 means that the message is published or
+    /// rejected row. A row that waits for room in its topic or in the schedule is positive too, and needs no such step.
+    /// With <see cref="FloodOutboxOptions.KeepUntilFinished"/>, -1 means that the message is published or
     /// scheduled, but not yet finished by every consumer group. With that option, one internal row has -2. While it
     /// exists, the outbox knows that any deleted row with a higher id was finished.
     /// </summary>
     public long KeptBy { get; set; }
 
     /// <summary>
-    /// Why the node rejected the message, or null. The relay writes up to 1,000 ASCII characters, and escapes other
-    /// characters as <c>\uXXXX</c>.
+    /// Why the node rejected the message or has no room for it, or null. The relay writes up to 1,000 ASCII characters,
+    /// and escapes other characters as <c>\uXXXX</c>.
     /// </summary>
     public string? Error { get; set; }
 }

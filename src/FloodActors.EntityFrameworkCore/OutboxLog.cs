@@ -36,6 +36,11 @@ internal static partial class OutboxLog
 
     [LoggerMessage(
         LogLevel.Warning,
+        "The outbox of {Context} keeps rows in its table until the node has room for them. {Reason}")]
+    public static partial void RowsWait(this ILogger logger, string context, string reason);
+
+    [LoggerMessage(
+        LogLevel.Warning,
         "The outbox of {Context} now deletes rows whose messages only this node has stored, because no peer has "
             + "confirmed them within half of flood.seen.max-count messages. Restore a second instance with a store")]
     public static partial void ReplicationWaived(this ILogger logger, string context);

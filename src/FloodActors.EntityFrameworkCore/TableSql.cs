@@ -75,12 +75,12 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
         return command;
     }
 
-    public string HintedUpdate(string set) =>
-        string.Format(CultureInfo.InvariantCulture, Dialect.KeyHint!.Update, Name, Alias, set);
+    public string HintedUpdate(string set) => Dialect.KeyHint is { } hint
+        ? string.Format(CultureInfo.InvariantCulture, hint.Update, Name, Alias, set) : $"UPDATE {Name} {set}";
 
     public string Column(string property) => _sql.DelimitIdentifier(entity.GetProperty(property).GetColumnName());
 
-    public string HintedColumn(string property) => $"{Alias}.{Column(property)}";
+    public string HintedColumn(string property) => NeedsIndexHint ? $"{Alias}.{Column(property)}" : Column(property);
 
     /// <summary>Returns an <c>INSERT</c> from its <c>INTO</c> on. The added properties get default values.</summary>
     public string IntoValues(params (string Property, string Sql)[] values)

@@ -36,18 +36,22 @@ public sealed class SqlServerTests : OutboxTest
     {
         var shop = BuildShop();
         await using var table = await OutboxTable.OpenAsync<ShopDb>(shop.Services);
-        // The relay needs its sequencer and its detector only after the first statement.
+        // The relay needs its sequencer and its detector only after the first two statements.
         var relay = new OutboxRelay(shop.Flood, "shop", null!, null!, keeper: null, NullLogger.Instance);
         var batch = Enumerable.Range(1, OutboxRelay.MaxBatchRows)
-            .Select(id => new FloodOutboxMessage { Id = id, CreatedAtUnixMs = id }).ToList();
+            .Select(id => new FloodOutboxMessage { Id = id, CreatedAtUnixMs = id, Topic = $"{id}" }).ToList();
+        await MatchesAsync(@"^SELECT TOP\(1\) .* WHERE \[f\].\[KeptBy\] >= @", relay.RelayAsync(table, default));
         await MatchesAsync(
-            @"^SELECT TOP\(@\w+\) .* WHERE \[f\].\[KeptBy\] <> @\w+ ORDER BY \[f\].\[Id\]$",
+            @"^SELECT TOP\(@\w+\) .* WHERE \[f\].\[KeptBy\] <> @\w+ AND .* ORDER BY \[f\].\[Id\]$",
             relay.RelayAsync(table, default));
         await MatchesAsync(
             @"^DELETE FROM .* WITH \(FORCESEEK\) WHERE \[f\].\[Id\] IN \(", table.DeleteAsync(batch, default));
         await MatchesAsync(
             @"^UPDATE .*KeptBy.*Error.* WITH \(FORCESEEK\) WHERE .* IN \(",
             table.KeepAsync(batch, 1, "error", default));
+        await MatchesAsync(
+            @"^UPDATE .*KeptBy\] = CASE \[f\].\[Id\] WHEN .* END, .* WITH \(FORCESEEK\) WHERE .* IN \(",
+            table.MarkWaitingAsync(batch, "full", default));
         // EF Core generates this statement, and version 11 adds the prefix.
         await MatchesAsync(
             @"^(SET NOCOUNT OFF; )?UPDATE .*Header.* WHERE \[f\].\[Id\] = @",

@@ -62,12 +62,15 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         for (var (before, hasMore) = (long.MaxValue, true); hasMore;)
         {
             var end = before;
+            // A row that waits for room in the schedule replaces earlier rows, whereas a rejected row does not.
             (var rows, hasMore) = await _reader.ReadAsync(
-                table, all => all.Where(row => row.Id < end).OrderByDescending(row => row.Id), cancellation)
-                .ConfigureAwait(false);
+                table,
+                all => all.Where(row => row.Id < end && (row.Error == null || row.KeptBy >= WaitMark.FirstOfSchedule))
+                    .OrderByDescending(row => row.Id),
+                cancellation).ConfigureAwait(false);
             before = rows.LastOrDefault()?.Id ?? before;
             var (kept, replaced) = (new List<KeptRow>(), new List<KeptRow>());
-            foreach (var row in rows.Where(row => row is { Error: null, KeptBy: not FloodOutboxMessage.Marker }))
+            foreach (var row in rows.Where(row => row.KeptBy != FloodOutboxMessage.Marker))
             {
                 var (decoded, isKept) = (KeptRow.Of(flood, row), row.KeptBy == FloodOutboxMessage.UntilFinished);
                 var isReplaced = decoded.Change is { } change && !laterKeys.Add(change.Key);

@@ -59,6 +59,9 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
             $"the outbox of {name} has rows of another flood that uses the same database; give each flood its own, "
             + "link the instances with Flood:Seeds, or set KeepUntilFinished",
         (_, { } failure, _) => $"the outbox of {name} cannot be measured: {failure}",
+        (_, _, { Cause: { } cause } rows) =>
+            $"the outbox of {name} has no room for {(rows.IsPartial ? "at least " : "")}"
+            + $"{Plural.Count(rows.WithoutRoom, "waiting row")}. {UntrustedTextSanitizer.EscapeMessage(cause)}",
         (_, _, { } rows) when rows.Age >= StallThreshold && !isPaused =>
             $"the outbox of {name} has {(rows.IsPartial ? "at least " : "")}"
             + $"{Plural.Count(rows.Waiting, "waiting row")}, and the oldest is {rows.Age.TotalSeconds:F0} s old"

@@ -7,7 +7,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// <remarks>
 /// The relay has no cursor for new rows, so a row that commits late is found like any other. A row that cannot be
 /// deleted yet gets this run's id in <see cref="FloodOutboxMessage.KeptBy"/>, and then blocks no others. The next run
-/// has another id, and publishes the row again; deduplication makes that harmless.
+/// has another id, and publishes the row again; deduplication makes that harmless. A row for which the node has no
+/// room joins the <see cref="WaitingRows"/>.
 /// </remarks>
 /// <param name="flood">The flood.</param>
 /// <param name="name">The name of the application's <c>DbContext</c> type, for log messages.</param>
@@ -36,20 +37,22 @@ internal sealed class OutboxRelay(
     /// <summary>The pause after a batch of which the node took nothing. It covers a rate limit's window.</summary>
     private static readonly TimeSpan ThrottledPause = TimeSpan.FromSeconds(1);
 
-    private readonly long _id = Random.Shared.NextInt64(1, long.MaxValue);
+    private readonly long _id = Random.Shared.NextInt64(1, WaitMark.First);
     private readonly HashSet<RejectReason> _loggedReasons = [];
     private readonly RowBatchReader _reader = new();
+    private readonly WaitingRows _waiting = new(flood);
     private bool _hasTakenOver; // whether this run has published the rows that earlier runs had kept
     private long? _confirmAt; // the tick count from which to retry the unreplicated rows; null if there are none
     private long _confirmAfterId = long.MinValue;
     private long _unreplicatedFrom; // a log position before the messages of all unreplicated rows
     private bool _hasWaivedReplication;
 
-    /// <summary>Relays a batch of new rows, and one of unreplicated rows. Returns true if more are ready.</summary>
+    /// <summary>Relays a batch each of new, waiting and unreplicated rows. Returns true if more are ready.</summary>
     public async Task<bool> RelayAsync(OutboxTable table, CancellationToken cancellation)
     {
         var (stores, logEnd) = await flood.Services.Deferred.GetStoresAsync().ConfigureAwait(false);
         if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
+        await _waiting.SearchAsync(table, cancellation).ConfigureAwait(false);
         // Until _hasTakenOver is set, SelectDue orders by id alone, so that the rejected or unreplicated rows of
         // earlier relay runs are published in order with the new rows. With KeepUntilFinished, that order makes the
         // database scan all published rows that are still in the table. Avoid the scan by setting the flag at once if
@@ -60,13 +63,21 @@ internal sealed class OutboxRelay(
             await _reader.ReadAsync(table, all => SelectDue(all, stores), cancellation).ConfigureAwait(false);
         foreignRows?.ObserveNodes();
         if (_hasTakenOver) foreignRows?.CheckNewRows(rows);
-        var (published, _) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
+        var (published, _, _) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
         hasMore |= published < rows.Count;
         if (published == 0 && rows.Count > 0) await Task.Delay(ThrottledPause, cancellation).ConfigureAwait(false);
         _hasTakenOver |= !hasMore;
+        var upToId = !hasMore ? long.MaxValue : published > 0 ? rows[published - 1].Id : long.MinValue;
+        hasMore |= await _waiting.RetryAsync(table, upToId, RetryAsync, cancellation).ConfigureAwait(false);
         if (MustWaiveReplication(logEnd)) stores = PeerStoreState.None;
         var mustConfirm = stores != PeerStoreState.Unreachable && _confirmAt <= Environment.TickCount64;
         return (mustConfirm && await ConfirmAsync(table, stores, cancellation).ConfigureAwait(false)) || hasMore;
+
+        async Task<bool> RetryAsync(List<FloodOutboxMessage> batch)
+        {
+            var (tried, _, lacksRoom) = await PublishAsync(table, batch, stores, cancellation).ConfigureAwait(false);
+            return tried == batch.Count && !lacksRoom;
+        }
     }
 
     /// <summary>
@@ -91,7 +102,7 @@ internal sealed class OutboxRelay(
             table,
             all => all.Where(row => row.KeptBy == id && row.Id > afterId && row.Error == null).OrderBy(row => row.Id),
             cancellation).ConfigureAwait(false);
-        var (_, deleted) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
+        var (_, deleted, _) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
         _confirmAfterId = rows.Count > 0 ? rows[^1].Id : long.MinValue;
         if (rows.Count == 0 && afterId == long.MinValue) _confirmAt = null;
         else if (rows.Count > 0 && deleted == 0) _confirmAt = Environment.TickCount64 + ConfirmationRetryMs;
@@ -104,48 +115,78 @@ internal sealed class OutboxRelay(
         // While the other stores are unreachable, take over the rows of other runs only once. The two sides of a
         // partition would otherwise take the same kept rows from each other in every batch.
         rows = stores == PeerStoreState.Unreachable && _hasTakenOver
-            ? rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay) : rows.Where(row => row.KeptBy != id);
-        if (keeper is null) return rows.OrderBy(row => row.Id);
-        return _hasTakenOver ? OutboxTable.NotKept(rows)
-            : rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay).OrderBy(row => row.Id);
+            ? rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay)
+            : rows.Where(row => row.KeptBy != id && row.KeptBy < WaitMark.First);
+        if (keeper is not null) rows = rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay);
+        // In the order of the index, the database passes neither the kept rows nor those that wait for room.
+        return _hasTakenOver ? rows.OrderBy(row => row.KeptBy).ThenBy(row => row.Id) : rows.OrderBy(row => row.Id);
     }
 
     /// <summary>Publishes as many rows as the node accepts, and deletes or keeps each of them.</summary>
-    private async Task<(int Published, int Deleted)> PublishAsync(
+    private async Task<(int Published, int Deleted, bool LacksRoom)> PublishAsync(
         OutboxTable table, List<FloodOutboxMessage> rows, PeerStoreState stores, CancellationToken cancellation)
     {
         if (keeper is not null) await keeper.RememberGroupsAsync(table, rows, cancellation).ConfigureAwait(false);
         var count = await sequencer.SequenceAsync(table, rows, cancellation).ConfigureAwait(false);
-        var messages = rows.Take(count).Select(row => (row.Kind, HeaderOf(row), row.Body));
-        var level = DurabilityLevel.OnPeers(stores == PeerStoreState.Linked ? 1 : 0)
-            with { Timeout = DurabilityTimeout };
-        var results = await flood.Services.Deferred.AppendAsync(messages, level)
-            .WaitAsync(cancellation).ConfigureAwait(false);
+        var results = await AppendAsync(rows[..count], stores).WaitAsync(cancellation).ConfigureAwait(false);
         var requiredPeers = stores == PeerStoreState.None ? 0 : 1;
         var outcomes = rows.Zip(results).ToLookup(
             pair => (IsFinished: IsFinished(pair.First, pair.Second), (pair.Second as Rejected)?.Rejection),
             pair => pair.First);
         // Mark before deleting. After a crash, an unmarked row would seem to have committed after the deleted ones.
+        var lacksRoom = false;
         foreach (var kept in outcomes.Where(outcome => !outcome.Key.IsFinished))
         {
             var rejection = kept.Key.Rejection;
+            if (rejection is not null && WaitingRows.IsLackOfRoom(rejection))
+            {
+                lacksRoom = true;
+                if (_loggedReasons.Add(rejection.Reason))
+                    logger.RowsWait(name, UntrustedTextSanitizer.EscapeMessage(rejection.Message));
+                await _waiting.AddAsync(table, kept, rejection, cancellation).ConfigureAwait(false);
+                continue;
+            }
             if (rejection is null) _confirmAt ??= Environment.TickCount64;
             else if (_loggedReasons.Add(rejection.Reason))
                 logger.RowRejected(name, kept.First().Id, UntrustedTextSanitizer.EscapeMessage(rejection.Message));
             await table.KeepAsync([.. kept], _id, rejection?.Message, cancellation).ConfigureAwait(false);
         }
+        // Delete a cancelled row before its cancellation, which a successor with an empty store would not know.
+        if (_waiting.HasScheduleRows)
+            await sequencer.DeleteSupersededAsync(table, rows[..results.Count], cancellation).ConfigureAwait(false);
         FloodOutboxMessage[] finished = [.. outcomes[(IsFinished: true, null)]];
         if (finished.Length > 0)
             await (keeper?.KeepAsync(table, finished) ?? table.DeleteAsync(finished, cancellation))
                 .ConfigureAwait(false);
-        return (results.Length, finished.Length);
-
-        byte[] HeaderOf(FloodOutboxMessage row) => keeper?.HeaderOf(row) ?? sequencer.HeaderOf(row);
+        return (results.Count, finished.Length, lacksRoom);
 
         bool IsFinished(FloodOutboxMessage row, AppendResult result) => result is Appended appended
             && (IsDurable(appended) || keeper?.OutlivesMessage(row) == true)
             && (_hasWaivedReplication || foreignRows?.MustLeave(row) != true);
 
         bool IsDurable(Appended appended) => appended.IsOnDisk && appended.PeerDisks >= requiredPeers;
+    }
+
+    /// <summary>
+    /// Returns the results of the rows, up to the first that the node has throttled. A row that would overtake the
+    /// waiting rows is rejected like them.
+    /// </summary>
+    private async Task<List<AppendResult>> AppendAsync(List<FloodOutboxMessage> rows, PeerStoreState stores)
+    {
+        var held = await _waiting.FindHeldAsync(rows).ConfigureAwait(false);
+        var messages = rows.Where(row => !held.ContainsKey(row))
+            .Select(row => (row.Kind, keeper?.HeaderOf(row) ?? sequencer.HeaderOf(row), row.Body));
+        var level = DurabilityLevel.OnPeers(stores == PeerStoreState.Linked ? 1 : 0)
+            with { Timeout = DurabilityTimeout };
+        var appended =
+            new Queue<AppendResult>(await flood.Services.Deferred.AppendAsync(messages, level).ConfigureAwait(false));
+        var results = new List<AppendResult>();
+        foreach (var row in rows)
+        {
+            if (held.TryGetValue(row, out var cause)) results.Add(new Rejected(cause));
+            else if (appended.TryDequeue(out var result)) results.Add(result);
+            else break;
+        }
+        return results;
     }
 }

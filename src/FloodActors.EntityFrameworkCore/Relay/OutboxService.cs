@@ -106,10 +106,11 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     {
         if (Relay?.Pause is not null) return null;
         if (Keeping?.IsTakingOver == true) return Problem ?? $"the outbox of {Name} is taking over its kept rows";
-        var hasNewRows = await _database.UseAsync(table => table.ReadAsync(
-            rows => rows.AnyAsync(row => row.KeptBy == FloodOutboxMessage.NoRelay, cancellation), cancellation))
-            .ConfigureAwait(false);
-        return hasNewRows ? Problem ?? $"the outbox of {Name} has unpublished rows" : null;
+        var hasUnpublishedRows = await _database.UseAsync(table => table.ReadAsync(
+            rows => rows.AnyAsync(
+                row => row.KeptBy == FloodOutboxMessage.NoRelay || row.KeptBy >= WaitMark.First, cancellation),
+            cancellation)).ConfigureAwait(false);
+        return hasUnpublishedRows ? Problem ?? $"the outbox of {Name} has unpublished rows" : null;
     }
 
     private async Task<DatabaseAddress> ReadConfiguredAddressAsync()
@@ -155,7 +156,11 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     /// <summary>Takes part in the singleton task, and throws when the host stops or anything fails.</summary>
     private async Task ParticipateAsync(CancellationToken stopping, CancellationToken abandoning)
     {
-        var identity = await QueryAsync(GetIdentityAsync).ConfigureAwait(false);
+        var identity = await QueryAsync(async table =>
+        {
+            await table.PrepareForPollsAsync(stopping).ConfigureAwait(false);
+            return await GetIdentityAsync(table).ConfigureAwait(false);
+        }).ConfigureAwait(false);
         if (Keeping is not null)
             await Keeping.JoinAsync(identity, stopping).WaitAsync(abandoning).ConfigureAwait(false);
         var self = await Flood.GetOriginAsync().ConfigureAwait(false);
@@ -204,7 +209,6 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
 
         async Task<long> GetIdentityAsync(OutboxTable table)
         {
-            await table.PrepareForPollsAsync(stopping).ConfigureAwait(false);
             var value = await table.GetIdentityAsync(stopping).ConfigureAwait(false);
             _usage.Connected = table.ConnectedAddress;
             return value;

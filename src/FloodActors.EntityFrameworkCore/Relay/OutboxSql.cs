@@ -6,6 +6,9 @@ namespace FloodActors.EntityFrameworkCore;
 /// <summary>The relay's statements that LINQ cannot express.</summary>
 internal sealed class OutboxSql(DbContext context)
 {
+    /// <summary>The most rows for <see cref="KeepEachAsync"/>, which needs up to four parameters for each.</summary>
+    public const int MaxCases = 250;
+
     private readonly TableSql _messages = new(context, context.Set<FloodOutboxMessage>().EntityType);
     private readonly TableSql _identity = new(context, context.Set<FloodOutboxIdentity>().EntityType);
 
@@ -52,6 +55,26 @@ internal sealed class OutboxSql(DbContext context)
         List<object> arguments = [_messages.Stored(nameof(FloodOutboxMessage.KeptBy), relay)];
         if (error is not null) arguments.Add(_messages.Stored(nameof(FloodOutboxMessage.Error), error));
         return ExecuteAsync(_messages.HintedUpdate(set), arguments, rows, token, cancellation);
+    }
+
+    /// <summary>Gives each row its own <see cref="FloodOutboxMessage.KeptBy"/>, in one statement.</summary>
+    public Task<int> KeepEachAsync(
+        IReadOnlyList<(FloodOutboxMessage Row, long Mark)> rows, string error, FencingToken? token,
+        CancellationToken cancellation)
+    {
+        const string Id = nameof(FloodOutboxMessage.Id), KeptBy = nameof(FloodOutboxMessage.KeptBy);
+        List<object> arguments = [];
+        var cases = string.Concat(rows.Select(one => $"WHEN {Add(Id, one.Row.Id)} THEN {Add(KeptBy, one.Mark)} "));
+        var set = $"SET {_messages.HintedColumn(KeptBy)} = CASE {_messages.HintedColumn(Id)} {cases}END, "
+            + $"{_messages.HintedColumn(nameof(FloodOutboxMessage.Error))} = "
+            + Add(nameof(FloodOutboxMessage.Error), error);
+        return ExecuteAsync(_messages.HintedUpdate(set), arguments, rows.Select(one => one.Row), token, cancellation);
+
+        string Add(string property, object value)
+        {
+            arguments.Add(_messages.Stored(property, value));
+            return $"{{{arguments.Count - 1}}}";
+        }
     }
 
     /// <summary>

@@ -130,27 +130,29 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
             rows => Backlog(rows).Take(MaxMeasuredRows).GroupBy(_ => 1).Select(all => new
             {
                 Total = all.LongCount(),
-                Rejected = all.LongCount(row => row.Error != null),
+                WithoutRoom = all.LongCount(row => row.KeptBy >= WaitMark.First),
+                Rejected = all.LongCount(row => row.Error != null && row.KeptBy < WaitMark.First),
                 Unreplicated = all.LongCount(row => row.Error == null && row.KeptBy != FloodOutboxMessage.NoRelay),
-                Oldest = all.Min(row => row.Error == null ? row.CreatedAtUnixMs : (long?)null),
+                Oldest = all.Min(
+                    row => row.Error == null || row.KeptBy >= WaitMark.First ? row.CreatedAtUnixMs : (long?)null),
             }).SingleOrDefaultAsync(cancellation),
             cancellation).ConfigureAwait(false);
         if (counts is null) return new OutboxBacklog(0, 0, 0, TimeSpan.Zero);
         var ageMs = Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - counts.Oldest ?? 0);
+        var first = counts.WithoutRoom == 0
+            ? null : await FindWaitingAsync(WaitMark.First, cancellation).ConfigureAwait(false);
         return new OutboxBacklog(
-            counts.Total - counts.Rejected, counts.Unreplicated, counts.Rejected, TimeSpan.FromMilliseconds(ageMs));
+            counts.Total - counts.Rejected, counts.Unreplicated, counts.Rejected, TimeSpan.FromMilliseconds(ageMs))
+        {
+            WithoutRoom = counts.WithoutRoom, Cause = first?.Error,
+        };
 
-        IQueryable<FloodOutboxMessage> Backlog(IQueryable<FloodOutboxMessage> rows) =>
-            keepsRows ? NotKept(rows) : rows.OrderBy(row => row.Id);
+        // In the order of the table's index, the database does not scan the rows that KeepUntilFinished keeps.
+        IQueryable<FloodOutboxMessage> Backlog(IQueryable<FloodOutboxMessage> rows) => keepsRows
+            ? rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay)
+                .OrderBy(row => row.KeptBy).ThenBy(row => row.Id)
+            : rows.OrderBy(row => row.Id);
     }
-
-    /// <summary>
-    /// Selects the rows that the relay still has to deal with: first the new ones, then those whose messages the node
-    /// has rejected or has not yet confirmed as durable. The order matches the table's index, so that the database does
-    /// not scan the published rows that <c>KeepUntilFinished</c> keeps in the table.
-    /// </summary>
-    public static IQueryable<FloodOutboxMessage> NotKept(IQueryable<FloodOutboxMessage> rows) =>
-        rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay).OrderBy(row => row.KeptBy).ThenBy(row => row.Id);
 
     /// <summary>
     /// Returns whether a row exists, and the relay still has to deal with it: the row is new, or its message has been
@@ -161,8 +163,33 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         cancellation);
 
     public Task<bool> HasRowsOfOtherRunsAsync(long relay, CancellationToken cancellation) => ReadAsync(
-        rows => rows.AnyAsync(row => row.KeptBy > FloodOutboxMessage.NoRelay && row.KeptBy != relay, cancellation),
+        rows => rows.AnyAsync(
+            row => row.KeptBy > FloodOutboxMessage.NoRelay && row.KeptBy < WaitMark.First && row.KeptBy != relay,
+            cancellation),
         cancellation);
+
+    /// <summary>Returns the first row from a <see cref="WaitMark"/> on, without its message, or null.</summary>
+    public Task<FloodOutboxMessage?> FindWaitingAsync(long fromMark, CancellationToken cancellation) => ReadAsync(
+        rows => rows.Where(row => row.KeptBy >= fromMark).OrderBy(row => row.KeptBy).ThenBy(row => row.Id)
+            .Select(row => new FloodOutboxMessage
+            {
+                Id = row.Id, Topic = row.Topic, KeptBy = row.KeptBy, Error = row.Error,
+            }).FirstOrDefaultAsync(cancellation),
+        cancellation);
+
+    /// <summary>Returns the rows that have one of these <see cref="WaitMark"/>s, without their bodies.</summary>
+    public async Task<List<FloodOutboxMessage>> ReadHeadersAsync(long[] marks, CancellationToken cancellation)
+    {
+        List<FloodOutboxMessage> found = [];
+        foreach (var chunk in marks.Chunk(TableSql.MaxListLength))
+            found.AddRange(await ReadAsync(
+                rows => rows.Where(row => chunk.Contains(row.KeptBy)).Select(row => new FloodOutboxMessage
+                {
+                    Id = row.Id, CreatedAtUnixMs = row.CreatedAtUnixMs, Header = row.Header,
+                }).ToListAsync(cancellation),
+                cancellation).ConfigureAwait(false));
+        return found;
+    }
 
     public Task InsertAsync(FloodOutboxMessage row, CancellationToken cancellation) =>
         Sql.InsertAsync(row, cancellation);
@@ -181,6 +208,19 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
             : Matching(rows).ExecuteUpdateAsync(
                 set => set.SetProperty(row => row.KeptBy, relay).SetProperty(row => row.Error, text), cancellation);
         return ChangeAsync(statement, cancellation);
+    }
+
+    /// <summary>Gives each row its <see cref="WaitMark"/>, and the reason why it waits.</summary>
+    public async Task MarkWaitingAsync(
+        IReadOnlyList<FloodOutboxMessage> rows, string cause, CancellationToken cancellation)
+    {
+        var marks = rows.Select(WaitMark.Of).ToList();
+        if (marks.TrueForAll(mark => mark == marks[0]))
+            await KeepAsync(rows, marks[0], cause, cancellation).ConfigureAwait(false);
+        else
+            foreach (var chunk in rows.Zip(marks).Chunk(OutboxSql.MaxCases))
+                await ChangeAsync(Sql.KeepEachAsync(chunk, ToErrorColumn(cause), Token, cancellation), cancellation)
+                    .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -249,10 +289,16 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
 /// <summary>The rows of an outbox at one moment, up to <see cref="OutboxTable.MaxMeasuredRows"/>.</summary>
 /// <param name="Waiting">The rows that are not rejected.</param>
 /// <param name="Unreplicated">The waiting rows whose messages are published, but not confirmed as durable.</param>
-/// <param name="Rejected">The rows whose messages the node has rejected.</param>
+/// <param name="Rejected">The rows whose messages the node has rejected, except for lack of room.</param>
 /// <param name="Age">The age of the oldest waiting row, or zero.</param>
 internal sealed record OutboxBacklog(long Waiting, long Unreplicated, long Rejected, TimeSpan Age)
 {
+    /// <summary>The waiting rows for which the node has had no room.</summary>
+    public long WithoutRoom { get; init; }
+
+    /// <summary>Why one of those rows waits; null if there is none.</summary>
+    public string? Cause { get; init; }
+
     /// <summary>True if the table may have further rows.</summary>
     public bool IsPartial => Waiting + Rejected >= OutboxTable.MaxMeasuredRows;
 }

@@ -51,6 +51,30 @@ internal sealed class ScheduleRowSequencer(Flood flood, long outbox)
         return rows.Count;
     }
 
+    /// <summary>
+    /// Leaves at most the last row of each key that a relayed batch changes among the <see cref="WaitingRows"/>. An
+    /// earlier row would bring back a cancelled or replaced message once the schedule has forgotten the later change.
+    /// </summary>
+    public async Task DeleteSupersededAsync(
+        OutboxTable table, List<FloodOutboxMessage> batch, CancellationToken cancellation)
+    {
+        var changes = (
+            from row in batch
+            let change = ScheduleChange.TryDecode(row.Header, row.Body)
+            where change is not null
+            select (Row: row, IsCopy: IsInsertedAgain(row, change))).ToList();
+        if (changes.Count == 0) return;
+        var copies = changes.Where(one => one.IsCopy).Select(one => one.Row.Id).ToHashSet();
+        var waiting = await table.ReadHeadersAsync(
+            [.. changes.Select(one => WaitMark.Of(one.Row)).Distinct()], cancellation).ConfigureAwait(false);
+        var last = changes.Select(one => one.Row).Concat(waiting).Where(row => !copies.Contains(row.Id))
+            .GroupBy(row => MessageHeader.TextOf(MessageHeader.KeyOf(row.Header)))
+            .Select(rows => rows.Max(row => row.Id)).ToHashSet();
+        waiting.RemoveAll(row => last.Contains(row.Id));
+        foreach (var chunk in waiting.Chunk(RowBatchReader.MaxRows))
+            await table.DeleteAsync(chunk, cancellation).ConfigureAwait(false);
+    }
+
     /// <summary>Returns the header with which a row is published. A change of the schedule names its row.</summary>
     public byte[] HeaderOf(FloodOutboxMessage row) => HeaderOf(row, outbox);
 

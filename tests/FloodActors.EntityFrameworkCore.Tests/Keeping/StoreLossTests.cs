@@ -414,6 +414,29 @@ public class StoreLossTests : KeptRowTest
     }
 
     [Fact]
+    public async Task Deletion_of_a_jobs_group_ends_only_the_earlier_jobs()
+    {
+        var web = await Build(configure: services => services.AddFloodJob<Export>("export"), keepsRows: true)
+            .StartAsync();
+        await EnqueueAsync("earlier");
+        await WaitForKeptAsync(1);
+
+        Assert.True(await web.Flood.DeleteGroupAsync("flood-job.export", "export"));
+        await WaitForKeptAsync(0);
+        await EnqueueAsync("later");
+        await web.CommitAsync("no group");
+        await WaitForKeptAsync(1);
+        await web.DisposeAsync();
+
+        var worker = await StartAsync();
+        await WaitForKeptAsync(0);
+        Assert.Equal(["later"], WorkerOf(worker).Exports);
+
+        Task EnqueueAsync(string text) =>
+            web.SaveAsync(outbox => ((IFloodJobOutbox)outbox).EnqueueAsync(new Export(text)));
+    }
+
+    [Fact]
     public async Task Job_waits_for_a_worker_that_has_never_started()
     {
         var web = await Build(configure: services => services.AddFloodJob<Export>("export"), keepsRows: true)

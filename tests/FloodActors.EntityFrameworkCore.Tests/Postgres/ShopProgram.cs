@@ -23,6 +23,7 @@ internal static class ShopProgram
         [ReplicaProgram.Name, .. var rest] => ReplicaProgram.RunAsync(rest),
         [Recordings.Recorder.Name, .. var rest] => Recordings.Recorder.RunAsync(rest),
         [Upgrades.JobServiceProgram.Name, .. var rest] => Upgrades.JobServiceProgram.RunAsync(rest),
+        [SmallHeapProgram.Name, .. var rest] => SmallHeapProgram.RunAsync(rest),
         _ => RunAsync(args),
     };
 

@@ -55,6 +55,23 @@ public abstract class ServerTests : OutboxTest
         Assert.Empty(shop.Log.With("cannot relay"));
     }
 
+    [Fact]
+    public async Task Rows_wait_for_room_in_the_schedule_unless_they_are_cancelled()
+    {
+        var shop = await Build().StartAsync();
+        await shop.FitScheduleToHeapAsync(4 << 10);
+        await shop.SaveAsync(async outbox =>
+        {
+            await outbox.ScheduleAsync("files", new byte[1 << 10], DateTimeOffset.MaxValue, new() { Id = "large" });
+            foreach (var note in Numbers(300)) await outbox.ScheduleAsync("notes", note, Due, new() { Id = note });
+            await outbox.CancelScheduledAsync("notes", "299");
+        });
+        await shop.WaitForHealthAsync(HealthStatus.Degraded, "no room for 299 waiting rows");
+        await shop.FitScheduleToHeapAsync(1 << 30);
+        await shop.ExpectAsync(Numbers(299));
+        await WaitUntilEmptyAsync();
+    }
+
     [Theory]
     [InlineData("plain"), InlineData("null character"), InlineData("too long"), InlineData("character set")]
     public async Task Any_reason_of_a_rejection_is_stored_and_blocks_no_row(string kind)

@@ -113,6 +113,13 @@ public abstract class OutboxTest : InFolder, IAsyncLifetime
             foreach (var note in notes) await outbox.PublishAsync("notes", note);
         });
 
+        /// <summary>Gives the schedule the limit that it has in a process with this heap.</summary>
+        public Task FitScheduleToHeapAsync(long heapBytes) => Flood.Invoke(node =>
+        {
+            node.State.Keys.Schedule.FitToHeap(heapBytes);
+            return true;
+        });
+
         public Task WhenIdleAsync() => Services.WhenFloodIdleAsync(Eventually.DefaultTimeout);
 
         /// <summary>Waits for the last of the notes, and asserts that exactly these have arrived, in order.</summary>
