@@ -77,7 +77,7 @@ public sealed class FullTopicTests : OutboxTest
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public async Task Poll_passes_no_waiting_row(bool keepsRows)
+    public async Task Poll_passes_no_waiting_row_and_sorts_no_row(bool keepsRows)
     {
         var shop = await StartAsync(keepsRows);
         await FillAsync(shop);
@@ -96,6 +96,7 @@ public sealed class FullTopicTests : OutboxTest
         await using var plan = await explain.ExecuteReaderAsync();
         Assert.True(await plan.ReadAsync());
         Assert.Matches(@"^SEARCH .* USING INDEX .*KeptBy<\?", plan.GetString(3));
+        Assert.False(await plan.ReadAsync(), "The poll sorts its rows.");
     }
 
     [Fact]

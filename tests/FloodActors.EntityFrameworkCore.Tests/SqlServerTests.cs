@@ -42,7 +42,7 @@ public sealed class SqlServerTests : OutboxTest
             .Select(id => new FloodOutboxMessage { Id = id, CreatedAtUnixMs = id, Topic = $"{id}" }).ToList();
         await MatchesAsync(@"^SELECT TOP\(1\) .* WHERE \[f\].\[KeptBy\] >= @", relay.RelayAsync(table, default));
         await MatchesAsync(
-            @"^SELECT TOP\(@\w+\) .* WHERE \[f\].\[KeptBy\] <> @\w+ AND .* ORDER BY \[f\].\[Id\]$",
+            @"^SELECT TOP\(@\w+\) .* WHERE \[f\].\[KeptBy\] <> @\w+ ORDER BY \[f\].\[Id\]$",
             relay.RelayAsync(table, default));
         await MatchesAsync(
             @"^DELETE FROM .* WITH \(FORCESEEK\) WHERE \[f\].\[Id\] IN \(", table.DeleteAsync(batch, default));

@@ -115,8 +115,9 @@ internal sealed class OutboxRelay(
         // While the other stores are unreachable, take over the rows of other runs only once. The two sides of a
         // partition would otherwise take the same kept rows from each other in every batch.
         rows = stores == PeerStoreState.Unreachable && _hasTakenOver
-            ? rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay)
-            : rows.Where(row => row.KeptBy != id && row.KeptBy < WaitMark.First);
+            ? rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay) : rows.Where(row => row.KeptBy != id);
+        // In the order of the ids, this condition can make the database sort all new rows for each batch.
+        if (_hasTakenOver || !_waiting.IsEmpty) rows = rows.Where(row => row.KeptBy < WaitMark.First);
         if (keeper is not null) rows = rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay);
         // In the order of the index, the database passes neither the kept rows nor those that wait for room.
         return _hasTakenOver ? rows.OrderBy(row => row.KeptBy).ThenBy(row => row.Id) : rows.OrderBy(row => row.Id);

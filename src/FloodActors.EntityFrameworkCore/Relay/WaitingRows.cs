@@ -17,6 +17,8 @@ internal sealed class WaitingRows(Flood flood)
     private readonly Dictionary<long, RowQueue> _queues = [];
     private long _searchAt = long.MinValue;
 
+    public bool IsEmpty => _queues.Count == 0;
+
     public bool HasScheduleRows => _queues.ContainsKey(WaitMark.FirstOfSchedule);
 
     public static bool IsLackOfRoom(FloodRejection rejection) =>
@@ -43,7 +45,7 @@ internal sealed class WaitingRows(Flood flood)
         IEnumerable<FloodOutboxMessage> rows)
     {
         var held = new Dictionary<FloodOutboxMessage, FloodRejection>();
-        if (_queues.Count == 0) return held;
+        if (IsEmpty) return held;
         var changes = new List<(FloodOutboxMessage Row, ScheduleChange Change, RowQueue Queue)>();
         foreach (var row in rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay))
         {
