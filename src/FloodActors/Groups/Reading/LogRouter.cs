@@ -90,7 +90,8 @@ internal sealed class LogRouter
             return _byGroup.GetValueOrDefault(ConsumerGroupKeyFormat.HashInRelocation(message.Header) ?? "");
         if (!topic.SequenceEqual(RecordTopic)) return null;
         // A record that names no group goes to one member, which reports it as invalid.
-        return ConsumerGroupKeyFormat.GroupIdIn(message.Body.Span) is { } name ? _byGroup.GetValueOrDefault(name) : _tails[0];
+        return ConsumerGroupKeyFormat.GroupIdIn(message.Body.Span) is { } name
+            ? _byGroup.GetValueOrDefault(name) : _tails[0];
     }
 
     /// <summary>Adds a message to its producer's run or starts a new one, and returns the first number.</summary>
