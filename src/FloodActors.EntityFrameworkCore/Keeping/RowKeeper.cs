@@ -121,7 +121,7 @@ internal sealed class RowKeeper : IDisposable
         List<KeptRow> added = [];
         while (_added.TryDequeue(out var row)) added.Add(row);
         await _rows.UpdateAsync(table, added, cancellation).ConfigureAwait(false);
-        var hasStarted = await _flood.Services.Ledger.HasAllGroupsAsync().ConfigureAwait(false);
+        var hasStarted = await _flood.Services.HasAllGroupsAsync().ConfigureAwait(false);
         await _groups.UpdateAsync(table, cancellation).ConfigureAwait(false);
         var firstPosition = await _log.UpdateAsync(_rows.Published, _groups.All, cancellation).ConfigureAwait(false);
         var finished = _rows.Published.Values.Where(IsDeletable).ToList();

@@ -1,5 +1,3 @@
-using FloodActors.Retention;
-
 namespace FloodActors.Keys;
 
 /// <summary>
@@ -115,8 +113,8 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
 
     /// <summary>Returns the next messages to publish. Retries come last, so that they delay no other message.</summary>
     /// <param name="at">The current time.</param>
-    /// <param name="backlogs">Tells which topics are still full. If it is null, none is.</param>
-    public List<ScheduledMessage> NextBatch(MonotonicAndWallTime at, GroupBacklogs? backlogs = null)
+    /// <param name="isFull">Tells whether a message's topic is still full. If it is null, none is.</param>
+    public List<ScheduledMessage> NextBatch(MonotonicAndWallTime at, Predicate<ScheduledMessage>? isFull = null)
     {
         var due = _waiting.TakeWhile(message => message.DueTicks <= at.WallTicks);
         if (_blocked.Count > 0)
@@ -127,7 +125,7 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
             }
         var (batch, bytes) = (new List<ScheduledMessage>(), 0L);
         foreach (var message in _blocked.Values
-            .Where(queue => backlogs?.Check(MessageHeader.TopicOf(queue.Min!.Header.Span)) is null)
+            .Where(queue => isFull?.Invoke(queue.Min!) != true)
             .SelectMany(queue => queue).Concat(due)
             .Concat(_retries.TakeWhile(message => message.RetryAt <= at.Now)))
         {

@@ -59,7 +59,9 @@ internal sealed partial class Node
     public List<ScheduledMessage> TakeScheduledBatch(long scheduleTicks, MonotonicAndWallTime at)
     {
         if (!Begin(at)) return [];
-        var batch = State.Keys.Schedule.NextBatch(at with { WallTicks = scheduleTicks }, State.Backlogs);
+        var batch = State.Keys.Schedule.NextBatch(
+            at with { WallTicks = scheduleTicks },
+            isFull: message => State.Backlogs.Check(MessageHeader.TopicOf(message.Header.Span)) is not null);
         foreach (var message in batch)
         {
             if (!message.IsStoredHere) message.AttemptPosition = State.Log.Next;

@@ -1,5 +1,7 @@
 using System.Collections.ObjectModel;
 using System.Text;
+using FloodActors.Log;
+using FloodActors.Storage;
 
 namespace FloodActors.Retention;
 
@@ -32,7 +34,8 @@ internal readonly record struct TopicBacklog(string Topic, string Group, long By
 /// only its own topic, and all backlogs together stay within <c>keep-bytes</c>.
 /// </remarks>
 /// <param name="keepBytes">The value of <c>flood.store.keep-bytes</c>.</param>
-internal sealed class GroupBacklogs(long keepBytes)
+/// <param name="shared">Reports each new message, as long as any topic has a group.</param>
+internal sealed class GroupBacklogs(long keepBytes, SharedNodeContext? shared = null)
 {
     /// <summary>The <see cref="TopicBacklog.Usage"/> from which a backlog needs an operator.</summary>
     public const double NearlyFull = 0.5;
@@ -63,7 +66,7 @@ internal sealed class GroupBacklogs(long keepBytes)
 
     public void OnAdded(FloodMessage message)
     {
-        if (_topics.Count > 0 && message.Position >= 0) Add(MessageHeader.TopicOf(message.Header), SizeOf(message));
+        if (message.Position >= 0) Add(MessageHeader.TopicOf(message.Header), SizeOf(message));
     }
 
     public void Add(ReadOnlySpan<byte> topic, long bytes)
@@ -104,6 +107,8 @@ internal sealed class GroupBacklogs(long keepBytes)
             (counter.Group, counter.Bytes) = (group, bytes + counter.NewBytes);
         }
         _totalBytes = _topics.Values.Sum(counter => counter.Bytes);
+        shared?.MessageAdded -= OnAdded;
+        if (_topics.Count > 0) shared?.MessageAdded += OnAdded;
     }
 
     private Counter? Find(ReadOnlySpan<byte> topic) =>

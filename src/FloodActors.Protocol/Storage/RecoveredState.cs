@@ -223,8 +223,8 @@ internal sealed record WriteBatch
     /// </summary>
     public bool AwaitsGroups { get; init; }
 
-    /// <inheritdoc cref="Retention.GroupBacklogs.Unfinished"/>
-    public IReadOnlyDictionary<(string Topic, string Group), Retention.UnfinishedPositions>? Unfinished { get; init; }
+    /// <summary>What each group still needs after its offset, or null to keep the last report.</summary>
+    public IReadOnlyDictionary<(string Topic, string Group), UnfinishedPositions>? Unfinished { get; init; }
 
     public bool IsEmpty => Progress is null && ResumePoints is null && PeerPositions is null && Departure is null
         && Messages.Count + Keys.Count + DeletedKeys.Count + EvictedTombstones.Count + Origins.Count

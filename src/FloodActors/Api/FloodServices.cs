@@ -48,6 +48,11 @@ internal sealed class FloodServices(Flood flood)
         Schedule.StartSchedulerOnFirstUse();
     }
 
+    /// <summary>False while the application or a member is starting, because a group may not exist yet.</summary>
+    public async Task<bool> HasAllGroupsAsync() =>
+        !await flood.Invoke(node => node.State.Subscribers.Positions.IsStarting).ConfigureAwait(false)
+        && !Members.IsAnyStarting();
+
     /// <summary>Lets nodes without a store ask this node about jobs, and have it delete their groups.</summary>
     public void AnswerAboutJobs() => JobResponders.Start(flood);
 

@@ -59,6 +59,7 @@ public sealed class SettingsTableTests
             SettingKind.Types => "[\"System.Version\"]",
             SettingKind.Switch => row.Value(before) is true ? "off" : "on",
             SettingKind.Choice => Enum.GetNames(row.Type).First(n => n != $"{row.Value(before)}").ToLowerInvariant(),
+            _ when key == "store.keep-unhandled" => "30d", // its default is the highest value
             _ when key == "max-message-size" => "32 MiB", // a larger value would raise other defaults
             _ => $"\"{row.Print(row.Range!.Value.Most)}\"",
         };

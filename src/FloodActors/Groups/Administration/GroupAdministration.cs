@@ -1,6 +1,5 @@
 using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
-using FloodActors.Nodes;
 using FloodActors.Presence;
 using FloodActors.Storage;
 
@@ -18,18 +17,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
     private readonly string _id = GroupDefinition.IdOf(topic, group);
     private readonly string _keyHash = ConsumerGroupKeyFormat.Hash(topic, group);
     private readonly FloodTopic<GroupValueDto> _values = GroupValueDto.TopicOf(flood);
-
-    private bool HasStore => flood.Settings.StorePath.Length > 0;
-
-    /// <summary>
-    /// The TTL of a checkpoint. It exceeds the store's retention, so a group expires only after its messages, and thus
-    /// only if <c>keep-unhandled</c> is set.
-    /// </summary>
-    public static TimeSpan CheckpointLifetime(FloodSettings settings) =>
-        TimeSpan.FromDays(1 + Math.Max(settings.StoreKeepFor.TotalDays, settings.StoreKeepUnhandled.TotalDays));
-
-    /// <summary>The TTL of a value that only says that a group has been deleted or resumed.</summary>
-    public static TimeSpan MarkerLifetime(FloodSettings settings) => settings.RepeatHorizon + TimeSpan.FromDays(1);
+    private readonly GroupValueWriter _writer = new(flood, topic, group);
 
     public async Task<NonMemberGroupSnapshot> LoadAsync() =>
         (await NonMemberGroupSnapshot.LoadAsync(flood, _keyHash).ConfigureAwait(false)).FirstOrDefault()
@@ -72,7 +60,8 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
                 .ConfigureAwait(false);
         if (state.Pause is not null)
             await _values.RemoveAsync(ConsumerGroupKeyFormat.Pause(_keyHash)).OrThrow().ConfigureAwait(false);
-        if (HasStore) await flood.Services.Retention.UpdateOffsetsAsync().ConfigureAwait(false);
+        if (flood.Settings.StorePath.Length > 0)
+            await flood.Services.Retention.UpdateOffsetsAsync().ConfigureAwait(false);
         return true;
     }
 
@@ -107,18 +96,8 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         var state = await LoadAsync().ConfigureAwait(false);
         // The new checkpoint includes all others, so it replaces those of earlier discards.
         var replaced = state.Checkpoints.Where(one => one is { Generation: 0, State: (int)GroupState.Stopped });
-        await FinishAsync(state, ids, replaced, finished => CreateCheckpoint(finished, state.StartFrom))
+        await FinishAsync(state, ids, replaced, finished => _writer.CreateCheckpoint(finished, state.StartFrom))
             .ConfigureAwait(false);
-    }
-
-    /// <summary>
-    /// Writes a checkpoint without a member, which creates the group or prolongs it. The stores then keep the topic's
-    /// messages for the group, and an operator can see and delete the group.
-    /// </summary>
-    public Task WriteCheckpointAsync(MessageIdRangeSet finished, DateTimeOffset? startFrom)
-    {
-        var (key, value) = CreateCheckpoint(finished.Encode(), startFrom);
-        return WriteAsync(key, value, HasStore ? Node.JobDurability : null);
     }
 
     public async Task RetryAsync(IEnumerable<MessageId> ids)
@@ -186,7 +165,8 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         foreach (var id in ids.Concat(ids.Select(state.SequenceIdOf))) state.Finished.Add(id);
         var (key, value) = describe(state.Finished.Encode());
         // A checkpoint would bring back a group that has been deleted, or whose checkpoints have expired.
-        if (state.Checkpoints.Count > 0 || value.Checkpoint is null) await WriteAsync(key, value).ConfigureAwait(false);
+        if (state.Checkpoints.Count > 0 || value.Checkpoint is null)
+            await _writer.WriteAsync(key, value).ConfigureAwait(false);
         var superseded = ids.Intersect(state.DeadLetterIds)
             .Select(id => ConsumerGroupKeyFormat.DeadLetter(_keyHash, id))
             .Concat(replaced.Select(one => ConsumerGroupKeyFormat.Checkpoint(_keyHash, one.Member)));
@@ -208,21 +188,6 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         {
             Outcomes = batch.Distinct().ToDictionary(id => id, _ => new MessageOutcome(MessageOutcomeKind.Discarded)),
         });
-
-    private (string Key, GroupValueDto Value) CreateCheckpoint(byte[] finished, DateTimeOffset? startFrom)
-    {
-        var checkpoint = new CheckpointDto(
-            Member.NewId(), flood.Settings.NodeName, finished, (int)GroupState.Stopped, Generation: 0, Partitions: 0,
-            InFlight: 0, Lag: 0, Voters: [], Problems: []) { StartFrom = startFrom };
-        return (ConsumerGroupKeyFormat.Checkpoint(_keyHash, checkpoint.Member), new(group) { Checkpoint = checkpoint });
-    }
-
-    private Task<Appended> WriteAsync(string key, GroupValueDto value, DurabilityLevel? until = null)
-    {
-        var lifetime = value.Checkpoint is null ? MarkerLifetime(flood.Settings) : CheckpointLifetime(flood.Settings);
-        var options = new AppendOptions { Key = key, Lifetime = lifetime, Until = until };
-        return _values.AppendAsync(value with { Topic = topic }, options).OrThrow();
-    }
 
     private async Task AppendRecordsAsync(IEnumerable<MessageId> ids, Func<ulong, MessageId[], GroupMessage> create)
     {

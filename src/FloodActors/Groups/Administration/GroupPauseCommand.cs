@@ -88,7 +88,7 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
     /// </summary>
     private Task WriteAsync(string hash, GroupValueDto value) => OperatorValueWriter.WriteAsync(
         flood, ConsumerGroupKeyFormat.Pause(hash), value,
-        Pauses ? Duration : GroupAdministration.MarkerLifetime(flood.Settings),
+        Pauses ? Duration : GroupValueWriter.MarkerLifetime(flood.Settings),
         $"'{name}' is {(Pauses ? "paused" : "resumed")}");
 
     /// <summary>Returns the reachable members when none is behind, or when the time is up.</summary>

@@ -143,7 +143,7 @@ internal sealed class ConsumerGroupRetentionGuard
         foreach (var (key, group) in _groups)
         {
             if (group.IsAboutToExpire(_flood.Settings))
-                await _flood.Services.Administration(key.Topic, key.Group)
+                await new GroupValueWriter(_flood, key.Topic, key.Group)
                     .WriteCheckpointAsync(group.Progress.Finished, group.Progress.StartFrom).ConfigureAwait(false);
             if (!(Environment.TickCount64 - group.DeletedAt >= DeletionSettleMs)) continue;
             // A job that the deletion has not ended was accepted at the same time, or across a partition.

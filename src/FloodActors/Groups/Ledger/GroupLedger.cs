@@ -37,11 +37,6 @@ internal sealed class GroupLedger(Flood flood)
         return (_latest = new(values is null ? known.Values : new(changes, values), now)).Values;
     }
 
-    /// <summary>False while the application or a member is starting, because a group may not exist yet.</summary>
-    public async Task<bool> HasAllGroupsAsync() =>
-        !await flood.Invoke(node => node.State.Subscribers.Positions.IsStarting).ConfigureAwait(false)
-        && !flood.Services.Members.IsAnyStarting();
-
     /// <summary>Describes each backlog that needs an operator before its topic refuses messages.</summary>
     public Task<List<string>> DescribeLargeBacklogsAsync() => flood.Invoke(node => node.State.Backlogs.All
         .Where(backlog => backlog.Usage >= GroupBacklogs.NearlyFull).Select(backlog => backlog.Describe()).ToList());
@@ -79,7 +74,7 @@ internal sealed class GroupLedger(Flood flood)
         {
             var values = await ReadAsync().ConfigureAwait(false);
             if (values.Progress.ContainsKey((topic, group))) return;
-            await flood.Services.Administration(topic, group)
+            await new GroupValueWriter(flood, topic, group)
                 .WriteCheckpointAsync(values.FinishedAtDeletion(topic, group), startFrom: null).ConfigureAwait(false);
         }
         finally

@@ -79,7 +79,7 @@ internal sealed class GroupDriver(
             ? _values.RemoveAsync(key)
             : _values.AppendAsync(
                 new GroupValueDto(definition.Name) { Topic = definition.Topic, Checkpoint = checkpoint },
-                new AppendOptions { Key = key, Lifetime = GroupAdministration.CheckpointLifetime(flood.Settings) });
+                new AppendOptions { Key = key, Lifetime = GroupValueWriter.CheckpointLifetime(flood.Settings) });
         _ = gate.Guard(gate.EnterAfterAsync(writing, OnCheckpointWritten));
     }
 

@@ -103,7 +103,7 @@ internal sealed partial class MessageCopyStore : IPostponedMessageStore
             || await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return;
         // The TTL only removes the values of a group that was abandoned.
         var lifetimeMs = Math.Max(attempt.DelayMs, item.DueUnixMs - item.ReceivedUnixMs)
-            + GroupAdministration.CheckpointLifetime(flood.Settings).TotalMilliseconds;
+            + GroupValueWriter.CheckpointLifetime(flood.Settings).TotalMilliseconds;
         var lifetime = TimeSpan.FromMilliseconds(Math.Min(lifetimeMs, TopicCodecAndKey.MaxLifetimeMs));
         var options = new AppendOptions { Key = key, Lifetime = lifetime };
         await _values.AppendAsync(ValueOf(item, attempt, message), options).ConfigureAwait(false);

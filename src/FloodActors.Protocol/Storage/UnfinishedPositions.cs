@@ -1,4 +1,4 @@
-namespace FloodActors.Retention;
+namespace FloodActors.Storage;
 
 /// <summary>
 /// The log positions that a consumer group still needs: those of its unfinished messages, and of the records about
