@@ -1,4 +1,3 @@
-using FloodActors.Retention;
 using FloodActors.Storage;
 using FloodActors.Subscriptions;
 

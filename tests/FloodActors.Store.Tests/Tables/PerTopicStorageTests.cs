@@ -104,7 +104,8 @@ public sealed class PerTopicStorageTests : StoreTestBase
         for (var i = 0; i < 300; i++) await Topic(a, "prices").AppendAsync($"p{i}");
         Assert.True((await Topic(a, "prices").AppendAsync("last", DurabilityLevel.OnDisk)).IsOnDisk());
         // The log keeps more than its capacity while a local subscriber is behind.
-        await Eventually.Holds(() => a.Delivered.Contains("last"), "a has delivered all messages");
+        await Eventually.Holds(
+            () => a.Events.OfType<MessageAppended>().Any(one => one.Message.AsText() == "last"), "a's callbacks end");
         b.Start();
         await b.Flood.ConnectAsync(a.Address);
         await Eventually.Holds(() => b.Delivered.Contains("last"), "b has received all messages");

@@ -1,4 +1,4 @@
-using FloodActors.Retention;
+using FloodActors.Storage;
 
 namespace FloodActors.Groups.Ledger;
 

@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using Akka.Event;
+using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
 using FloodActors.Presence;
 

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
 using Akka.Event;
+using FloodActors.Groups.Ledger;
 using FloodActors.Groups.Records;
 using FloodActors.Storage;
 
