@@ -14,11 +14,21 @@ internal readonly record struct TopicBacklog(string Topic, string Group, long By
 {
     public double Usage => (double)Bytes / Limit;
 
-    /// <summary>Names the group, and says what an operator can do.</summary>
-    public string Describe() => UntrustedTextSanitizer.EscapeMessage(
-        $"the group '{Group}' has {Bytes / 1048576.0:0.#} MiB of unfinished messages, and the topic '{Topic}' refuses "
-        + $"new ones at {Limit / 1048576.0:0.#} MiB. Start or add members of the group, raise flood.store.keep-bytes, "
-        + $"or delete the group with: flood delete-group {AsArgument(Group)} --topic {AsArgument(Topic)}");
+    /// <summary>A larger backlog of another topic, which reduces this topic's room; otherwise null.</summary>
+    public (string Topic, string Group, long Bytes)? Larger { get; init; }
+
+    /// <summary>Names the group that takes the room, and says what an operator can do.</summary>
+    public string Describe()
+    {
+        var (topic, group, bytes) = Larger ?? (Topic, Group, Bytes);
+        var limit = $"the topic '{Topic}' refuses new ones at {Limit / 1048576.0:0.#} MiB";
+        return UntrustedTextSanitizer.EscapeMessage(
+            $"the group '{group}' has {bytes / 1048576.0:0.#} MiB of unfinished messages"
+            + (Larger is null ? $", and {limit}" : $" in the topic '{topic}', so {limit}")
+            + ". Check with 'flood groups' whether it lacks members or is stuck behind a message, or raise "
+            + "flood.store.keep-bytes. If the group is abandoned, delete it with: "
+            + $"flood delete-group {AsArgument(group)} --topic {AsArgument(topic)}");
+    }
 
     private static string AsArgument(string name) =>
         name.All(character => char.IsLetterOrDigit(character) || character is '.' or '-' or '_' or '/' or ':')
@@ -45,6 +55,7 @@ internal sealed class GroupBacklogs(long keepBytes, SharedNodeContext? shared = 
 
     private readonly Dictionary<byte[], Counter> _topics = new(Utf8NameComparer.Comparer);
     private long _totalBytes;
+    private Counter? _largest; // as of the last measurement
 
     /// <summary>Called when a backlog should be measured soon. It must return at once.</summary>
     public Action? MeasurementDue { get; set; }
@@ -53,7 +64,8 @@ internal sealed class GroupBacklogs(long keepBytes, SharedNodeContext? shared = 
     public IReadOnlyDictionary<(string Topic, string Group), UnfinishedPositions> Unfinished { get; set; } =
         ReadOnlyDictionary<(string, string), UnfinishedPositions>.Empty;
 
-    public IEnumerable<TopicBacklog> All => _topics.Values.Select(Describe);
+    /// <summary>The backlogs, largest first.</summary>
+    public IEnumerable<TopicBacklog> All => _topics.Values.OrderByDescending(one => one.Bytes).Select(Describe);
 
     /// <summary>Every topic has this much room, even if other nodes have filled the store.</summary>
     private long MinLimit => keepBytes / 64;
@@ -107,6 +119,7 @@ internal sealed class GroupBacklogs(long keepBytes, SharedNodeContext? shared = 
             (counter.Group, counter.Bytes) = (group, bytes + counter.NewBytes);
         }
         _totalBytes = _topics.Values.Sum(counter => counter.Bytes);
+        _largest = _topics.Values.MaxBy(counter => counter.Bytes);
         shared?.MessageAdded -= OnAdded;
         if (_topics.Count > 0) shared?.MessageAdded += OnAdded;
     }
@@ -116,7 +129,10 @@ internal sealed class GroupBacklogs(long keepBytes, SharedNodeContext? shared = 
 
     private TopicBacklog Describe(Counter counter) => new(
         counter.Topic, counter.Group, counter.Bytes,
-        Math.Max(MinLimit, (keepBytes - (_totalBytes - counter.Bytes)) / 4 * 3));
+        Math.Max(MinLimit, (keepBytes - (_totalBytes - counter.Bytes)) / 4 * 3))
+    {
+        Larger = _largest?.Bytes > counter.Bytes ? (_largest.Topic, _largest.Group, _largest.Bytes) : null,
+    };
 
     private sealed class Counter(string topic)
     {

@@ -170,7 +170,7 @@ internal sealed class GroupStatusReporter(
     [
         new(() => !coordinator.HasJoined, stallMs + CheckIntervalMs,
             () => "This member has not joined yet, because " + (intake.HasReadLog
-                ? "its node is still receiving history from its peers." : "it is still reading its node's log.")),
+                ? "its node is still waiting for history from its peers." : "it is still reading its node's log.")),
         new(() => IsWorking && coordinator.LacksMajority, stallMs / 3,
             () => $"No work is done, because the quorum has no majority. Missing voters: {Names(MissingVoters)}. Each "
                 + "voter must be the flood.node-name of a running member. Reachable members: "

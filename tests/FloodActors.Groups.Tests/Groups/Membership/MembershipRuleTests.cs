@@ -113,7 +113,7 @@ public sealed class MembershipRuleTests
         }
 
         Assert.False(node.Member.HasJoined);
-        Assert.Contains("still receiving history", Assert.Single(node.Problems), StringComparison.Ordinal);
+        Assert.Contains("waiting for history", Assert.Single(node.Problems), StringComparison.Ordinal);
     }
 
     [Fact]
