@@ -15,9 +15,8 @@ public sealed class UnreadTopicTests : InFolder
     private readonly ConcurrentQueue<string> _handled = [];
 
     [Theory]
-    [InlineData(null, true)]
-    [InlineData("clicks: keep-bytes = 256 KiB", false)]
-    public async Task Unread_topic_evicts_unhandled_orders_unless_a_rule_limits_it(string? rule, bool isEvicted)
+    [InlineData(null), InlineData("clicks: keep-bytes = 256 KiB")]
+    public async Task Unread_topic_evicts_no_unhandled_order(string? rule)
     {
         await using var publisher = Node("publisher", rule, keepBytes: 1 << 20);
         await using var consumer = Node("consumer", rule, keepBytes: 1 << 20);
@@ -26,19 +25,13 @@ public sealed class UnreadTopicTests : InFolder
         await PublishAsync(publisher, "orders", "waiting", DurabilityLevel.OnPeers(1));
         await PublishClicksAsync(publisher, DurabilityLevel.OnPeers(1));
 
-        if (isEvicted)
-        {
-            await Eventually.Holds(
-                () => consumer.Log.Any(line => line.Contains("were deleted before") && line.Contains("shipping")),
-                "the consumer logs the loss");
-        }
         // Restart both nodes, so that only their stores have the messages.
         await Task.WhenAll(publisher.Leave(), consumer.Leave());
         consumer.Start();
         await using var member = await ConsumeAsync(consumer);
         await PublishAsync(consumer, "orders", "last", DurabilityLevel.OnDisk);
         await Eventually.Holds(() => _handled.Contains("last"), "the group has handled the last order");
-        Assert.Equal(isEvicted ? ["first", "last"] : ["first", "waiting", "last"], _handled);
+        Assert.Equal(["first", "waiting", "last"], _handled);
     }
 
     [Theory]

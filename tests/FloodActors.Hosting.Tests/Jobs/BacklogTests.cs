@@ -135,9 +135,10 @@ public sealed class BacklogTests : EnqueueTest
     }
 
     [Fact, Trait("Tier", "Integration")]
-    public async Task Group_with_only_an_expiring_checkpoint_is_made_permanent()
+    public async Task Group_with_a_backlog_and_only_an_expiring_checkpoint_is_made_permanent()
     {
         var flood = FloodOf(await StartAsync(_ => { }));
+        await flood.Topic<int>("orders").PublishAsync(1);
         var checkpoint = new CheckpointDto(7, "old", new MessageIdRangeSet().Encode(), 0, 0, 0, 0, 0, [], []);
         await GroupValueDto.TopicOf(flood).AppendAsync(
             new("billing") { Topic = "orders", Checkpoint = checkpoint },
