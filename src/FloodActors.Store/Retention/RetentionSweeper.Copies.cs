@@ -23,8 +23,8 @@ internal sealed partial class RetentionSweeper
     public void RecordAges(long first, List<FloodMessage> row) => _copies.Add(first, row, _retentionClock!.UptimeTicks);
 
     /// <summary>
-    /// Deletes expired copied rows in log order. An unhandled message in the middle of the log also retains the rows
-    /// after it, which may have its records. Returns false if more than <c>max</c> rows may have expired.
+    /// Deletes expired copied rows in log order. With <c>keep-unhandled</c>, an unhandled message in the middle of the
+    /// log retains the rows after it until that limit. Returns false if more than <c>max</c> rows may have expired.
     /// </summary>
     private bool DeleteOldCopies(long next, int max)
     {
@@ -45,6 +45,12 @@ internal sealed partial class RetentionSweeper
                 continue;
             }
             var rule = Kept.RuleBefore(row.End);
+            if (setup.KeepUnhandled >= FloodSettings.Forever)
+            {
+                ThinInMiddle(row, rule, next);
+                _copies.RemoveUpTo(range, row.End);
+                continue;
+            }
             var isUnhandled = rule.FirstOffset < row.End
                 && _rows.Read(row.First)?.Exists(message => rule.NeedOf(message) != MessageNeed.None) != false;
             if (isUnhandled && uptime - range.PublishedUptimeTicks <= setup.KeepUnhandled.Ticks) break;
@@ -53,17 +59,39 @@ internal sealed partial class RetentionSweeper
         return true;
     }
 
+    /// <summary>
+    /// Deletes a row's unneeded messages. The others stay until the start of the log passes them, and so do all records
+    /// of groups, because an earlier row may still have their messages.
+    /// </summary>
+    private void ThinInMiddle(in MessageRow row, RetentionRule rule, long next)
+    {
+        if (_rows.Read(row.First) is not { } messages) return;
+        var needs = messages.ConvertAll(
+            message => message.Topic == ConsumerGroupKeyFormat.Topic ? MessageNeed.Group : rule.NeedOf(message));
+        var unneeded = needs.Count(need => need == MessageNeed.None);
+        if (unneeded == 0) return;
+        _gaps.Begin(_first.First);
+        if (unneeded == row.Count) _rows.Delete(row, next);
+        else _rows.Split(messages, needs, next);
+        OnDeletedFromMiddle(row.First, unneeded, next);
+    }
+
     private void DeleteFromMiddle(in MessageRow row, long next, bool isLoss)
     {
         _gaps.Begin(_first.First);
         if (isLoss) Kept.DeleteUnhandled(row, next, includesGroups: true);
         else _rows.Delete(row, next);
-        _rows.DropOldIds(next);
         _copies.RemoveEmpty(row.First, row.End);
-        _hasFreed = true;
         if (isLoss) _gaps.RecordLoss(row.End, row.Count);
-        _announceable.Remove(row.First, row.Count);
-        SaveMissing(_missing + row.Count);
+        OnDeletedFromMiddle(row.First, row.Count, next);
+    }
+
+    private void OnDeletedFromMiddle(long first, long count, long next)
+    {
+        _rows.DropOldIds(next);
+        _hasFreed = true;
+        _announceable.Remove(first, count);
+        SaveMissing(_missing + count);
     }
 
     /// <summary>

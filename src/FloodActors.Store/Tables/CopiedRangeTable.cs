@@ -57,6 +57,14 @@ internal sealed class CopiedRangeTable(SqliteStoreConnection connection)
         connection.Cached("UPDATE copied_ranges SET first = ?1 WHERE first < ?1").Set(1, start).Run();
     }
 
+    /// <summary>Removes the part of an entry that lies before a position.</summary>
+    public void RemoveUpTo(in CopiedRange range, long end)
+    {
+        connection.Cached("DELETE FROM copied_ranges WHERE first = ?1 AND end <= ?2").Set(1, range.First).Set(2, end)
+            .Run();
+        connection.Cached("UPDATE copied_ranges SET first = ?2 WHERE first = ?1").Set(1, range.First).Set(2, end).Run();
+    }
+
     /// <summary>Returns the first entry in the log that was published before an uptime.</summary>
     public CopiedRange? FirstPublishedBefore(long uptimeTicks, long before) =>
         connection.Cached("SELECT min(published) FROM copied_ranges").Number() < uptimeTicks

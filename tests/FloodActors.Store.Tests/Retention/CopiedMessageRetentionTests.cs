@@ -74,6 +74,23 @@ public sealed class CopiedMessageRetentionTests : StoreTestBase
     }
 
     [Fact]
+    public void Unfinished_copies_stay_by_default_and_do_not_retain_the_expired_ones_after_them()
+    {
+        using var store = SqliteStore.Open(WeekLong with { KeepUnhandled = new FloodSettings().StoreKeepUnhandled });
+        store.Write(new WriteBatch { At = _clock.Now, Subscribers = [new("$group:billing", "jobs", 0, 0, 1)] });
+        Copy(store, "other", ageDays: [0]);
+        Copy(store, "jobs", ageDays: [9]);
+        Copy(store, "other", ageDays: [9, 8, 0]);
+
+        Assert.Equal([0, 9, 0], AgesAfter(store, s_day));
+        Assert.Equal(3 * Batch, store.Load().State.CountBefore(_next));
+        Assert.Equal([9, 0], AgesAfter(store, 7 * s_day));
+        Assert.Equal("jobs", ReadAll(store)[0].Topic);
+        Assert.Empty(store.Load().Missed);
+        Assert.Empty(store.Check());
+    }
+
+    [Fact]
     public void Unhandled_copies_that_expire_behind_newer_messages_are_a_loss()
     {
         using var store = SqliteStore.Open(WeekLong);
