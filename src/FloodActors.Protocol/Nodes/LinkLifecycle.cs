@@ -317,7 +317,7 @@ internal sealed class LinkLifecycle(
         if (link.Peer is not { } peer) return;
         link.Demand = null;
         dialer.Expected.PeerStores.OnDisconnected(peer, link.HasPeerLeft);
-        dialer.Expected.StaleStore.OnDisconnected(link);
+        dialer.Expected.StaleStore.OnDisconnected(link, dialer.Expected.PeerStores.State);
         pendingCalls.OnDisconnected(peer, link.HasPeerLeft);
         gracefulLeave.OnDisconnected(peer, link.HasPeerLeft);
         var keepCursor = link.IsPeerExpectedBack && link.End.Cause is not (LinkEnd.Disconnected or LinkEnd.Leaving);

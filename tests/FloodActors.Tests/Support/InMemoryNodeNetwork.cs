@@ -112,6 +112,18 @@ internal sealed class InMemoryNodeNetwork(int seed)
         }
     }
 
+    /// <summary>Passes records between the nodes until a condition holds. No time passes, so no timer fires.</summary>
+    public void RunUntil(Func<bool> condition)
+    {
+        for (var round = 0; !condition(); round++)
+        {
+            Assert.InRange(round, 0, 10_000);
+            if (_events.TryDequeue(out var next)) next();
+            else foreach (var link in Running.Values.SelectMany(instance => instance.Node.Links))
+                _events.Enqueue(((Endpoint)link.Driver).Poll);
+        }
+    }
+
     public int CountReachable(int from) => Reachable(from).Count;
 
     /// <summary>Returns the running nodes to which a node has a path, including itself.</summary>

@@ -84,7 +84,8 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
     /// reports only the neighbours, so its overlay always counts as partial.
     /// </summary>
     public bool HasPartialOverlay =>
-        Directory?.Addresses.Except(node.Links.UpAddresses).Any() ?? ExpectsPeers is not null;
+        Directory?.Addresses.Except(node.Links.UpAddresses).Any(address => !HasLeft(address))
+            ?? ExpectsPeers is not null;
 
     /// <summary>True if the latest lookup lists an address that this node dials, other than its own.</summary>
     private bool DialsListedPeer => targets.Exists(

@@ -23,6 +23,7 @@ internal sealed class StaleStoreGuard(NodeServices node)
     private DepartureRecord _departure = DepartureRecord.None;
     private HashSet<ulong> _staying = []; // during a leave: the recorded workers that are not known to be leaving too
     private string? _waitingPeer; // the peer whose wait this node shares, because its own store is new
+    private bool _hasOutlastedNeighbours; // during a leave: every neighbour had begun to leave before this node
     private bool _hasOutbox;
     private bool _hasLoggedError;
 
@@ -81,10 +82,10 @@ internal sealed class StaleStoreGuard(NodeServices node)
         if (IsWaiting || _hasOutbox || !node.State.StoredLog.HasStore) return;
         var groups = GroupsByIncarnation();
         var neighbours = node.Links.All.FindAll(link => link is { IsUp: true, Peer.IsStream: false });
-        var isAlone = neighbours.Count == 0 && stores == PeerStoreState.None && !hasPartialOverlay;
-        if (isAlone && _departure.Workers.Count == 0 && node.State.CatchUp.HasCaughtUp
-            && groups.Contains(node.Self.Incarnation))
-            node.Durability.WriteBuffer.UnsavedDeparture = DepartureRecord.Last;
+        _hasOutlastedNeighbours = neighbours.TrueForAll(IsPeerLeaving) && !hasPartialOverlay
+            && _departure.Workers.Count == 0 && node.State.CatchUp.HasCaughtUp
+            && groups.Contains(node.Self.Incarnation);
+        RecordIfLast(stores);
         // The next run could get only neighbours without a store, and would then wait although the workers are running.
         if (hasPartialOverlay && neighbours.Exists(link => link.Peer!.LogId == 0)) return;
         var own = groups[node.Self.Incarnation].ToHashSet();
@@ -104,10 +105,18 @@ internal sealed class StaleStoreGuard(NodeServices node)
     /// The record never loses only some of its workers. Links close in any order, so three nodes that leave together
     /// could then each wait for the next.
     /// </remarks>
-    public void OnDisconnected(Link link)
+    public void OnDisconnected(Link link, PeerStoreState stores)
     {
         if (_staying.Count > 0 && IsPeerLeaving(link) && _staying.Remove(link.Peer!.LogId) && _staying.Count == 0)
             node.Durability.WriteBuffer.UnsavedDeparture = _departure;
+        RecordIfLast(stores);
+    }
+
+    /// <summary>Marks the store as the newest, once the earlier leavers have handed over their messages.</summary>
+    private void RecordIfLast(PeerStoreState stores)
+    {
+        if (_hasOutlastedNeighbours && stores == PeerStoreState.None)
+            node.Durability.WriteBuffer.UnsavedDeparture = DepartureRecord.Last;
     }
 
     private bool IsPeerLeaving(Link link) => link.HasPeerLeft

@@ -51,6 +51,20 @@ public sealed class StaleStoreTests
         Assert.Empty(_network.Running[last].Errors);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public void Member_is_the_last_however_soon_it_follows_the_other(bool hasGotBye)
+    {
+        StartWorkers(1, 2);
+        var (first, last) = (_network.Running[1].Node, _network.Running[2].Node);
+        first.Leave(new CallResultRecorder<FlushResult>(), _network.At);
+        _network.RunUntil(() => hasGotBye ? last.Links.Count == 0 : !first.Links.Any(link => link.IsUp));
+        Assert.Equal(hasGotBye, !last.Links.Any(link => link.IsUp));
+        LeaveInTurn(2);
+
+        Start(2);
+        Assert.Equal([2], Ready);
+    }
+
     [Fact]
     public void Member_is_no_longer_the_last_once_it_has_met_another_store()
     {
