@@ -101,7 +101,8 @@ internal sealed class GroupCostProgram(string folder)
 
         async Task RunJobsAsync(IEnumerable<int> groups)
         {
-            foreach (var group in groups) await one.Flood.Topic<int>($"jobs.{group}").PublishAsync(published++);
+            // Each publish waits for two disks. In sequence, the cost would depend on their speed, through the timers.
+            await Task.WhenAll(groups.Select(group => one.Flood.Topic<int>($"jobs.{group}").PublishAsync(published++)));
             await Eventually.Holds(() => _calls >= published, "the jobs are handled");
         }
     }
