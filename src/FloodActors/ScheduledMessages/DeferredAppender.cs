@@ -34,15 +34,17 @@ internal sealed class DeferredAppender(Flood flood)
     public async Task<AppendResult[]> AppendAsync(
         IEnumerable<(PayloadKind Kind, byte[] Header, byte[] Body)> messages, DurabilityLevel until)
     {
-        var batch = messages.ToList();
-        foreach (var topic in batch.Select(JobTopicOf).OfType<string>().Distinct())
+        var batch = messages.Select(one => (Message: one, Change: ScheduleChange.TryDecode(one.Header, one.Body)))
+            .ToList();
+        var jobTopics = batch.Select(one => JobTopicOf(one.Message.Header, one.Change)).OfType<string>();
+        foreach (var topic in jobTopics.Distinct())
             await flood.Services.Ledger.EnsureJobGroupAsync(topic).ConfigureAwait(false);
         var (appends, sequences) = (new List<Task<AppendResult>>(), new Dictionary<string, AppendSequence>());
         // Concurrent appends keep their order, and share one fsync.
-        foreach (var (kind, header, body) in batch)
+        foreach (var ((kind, header, body), change) in batch)
         {
-            var append = ScheduleChange.TryDecode(header, body) is { } change
-                ? flood.Services.Schedule.ChangeAsync(change) : AppendAsync(kind, header, body, until, sequences);
+            var append = change is null
+                ? AppendAsync(kind, header, body, until, sequences) : flood.Services.Schedule.ChangeAsync(change);
             appends.Add(append);
             // Stop if the append queue is full, because a later message might find room and overtake this one.
             if (append.IsCompleted && IsThrottled(await append.ConfigureAwait(false))) break;
@@ -73,10 +75,9 @@ internal sealed class DeferredAppender(Flood flood)
         ? !node.State.Keys.Schedule.IsFull : node.State.Backlogs.Check(Encoding.UTF8.GetBytes(topic)) is null);
 
     /// <summary>Returns the topic of a job, or of a change that schedules one; otherwise null.</summary>
-    private static string? JobTopicOf((PayloadKind Kind, byte[] Header, byte[] Body) message)
+    private static string? JobTopicOf(byte[] messageHeader, ScheduleChange? change)
     {
-        var header = ScheduleChange.TryDecode(message.Header, message.Body) is { } change
-            ? ScheduledMessage.TryDecode(change.Body.Span)?.Header : message.Header;
+        var header = change is null ? messageHeader : ScheduledMessage.TryDecode(change.Body.Span)?.Header;
         return header is not null && MessageHeader.Validate(header) is null && JobTopics.Has(header)
             ? MessageHeader.TextOf(MessageHeader.TopicOf(header)) : null;
     }

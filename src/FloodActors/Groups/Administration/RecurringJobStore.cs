@@ -24,7 +24,7 @@ internal sealed class RecurringJobStore(Flood flood, string job)
 
     /// <summary>Returns the names of the flood's recurring jobs, whether or not an instance has them.</summary>
     public static async Task<IEnumerable<string>> ListAsync(Flood flood) =>
-        (await GroupValueDto.ReadAllAsync(flood).ConfigureAwait(false))
+        (await flood.Services.Ledger.ReadAsync().ConfigureAwait(false)).All
             .Where(value => ConsumerGroupKeyFormat.IsJobSchedule(value.Key!))
             .Select(value => Parse(value)?.Group).OfType<string>();
 
@@ -52,7 +52,7 @@ internal sealed class RecurringJobStore(Flood flood, string job)
     public async Task<bool> DeleteAsync()
     {
         var task = ConsumerGroupKeyFormat.Hash(null, TopicOf(job));
-        var keys = (await GroupValueDto.ReadAllAsync(flood).ConfigureAwait(false)).Select(value => value.Key!)
+        var keys = (await flood.Services.Ledger.ReadAsync().ConfigureAwait(false)).All.Select(value => value.Key!)
             .Where(key => ConsumerGroupKeyFormat.HashIn(key) == task || Keys.Contains(key)).ToList();
         foreach (var key in keys) await GroupValueDto.TopicOf(flood).RemoveAsync(key).OrThrow().ConfigureAwait(false);
         return keys.Count > 0;

@@ -44,10 +44,6 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
     public static FloodTopic<GroupValueDto> TopicOf(Flood flood) =>
         flood.Topic(GroupMessageDto.Topic, GroupMessageJsonContext.Default.GroupValueDto);
 
-    /// <summary>Returns the current values of all groups, without parsing them.</summary>
-    public static Task<FloodMessage[]> ReadAllAsync(Flood flood) =>
-        flood.Invoke(node => node.State.Keys.Latest(GroupMessageDto.Topic));
-
     /// <summary>Parses and validates the value of a key.</summary>
     /// <exception cref="InvalidDataException">The value is malformed.</exception>
     public static GroupValueDto Parse(string key, ReadOnlySpan<byte> json)
