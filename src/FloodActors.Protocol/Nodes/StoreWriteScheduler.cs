@@ -51,6 +51,7 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
     private readonly ExpectedPeerCopyCounter? _expectedPeers = node.Settings.AloneAfter > TimeSpan.Zero
         ? new ExpectedPeerCopyCounter((long)node.Settings.AloneAfter.TotalMilliseconds) : null;
     private WriteBatch? _writing;
+    private long _overdueEnd = long.MinValue; // the position after the latest message that no peer confirmed in time
     private long _beganAt = -WriteIntervalMs;
     private long _syncedAt = -SyncIntervalMs;
     private long _fullWriteAt = -OffsetCommitIntervalMs;
@@ -86,7 +87,7 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
     public void CompleteWhenDurable(in AppendRequest request, Appended appended)
     {
         var until = request.Until!.Value;
-        if (until.NeedsLinkedStore && !PeerStoreTracker.IsAnyLinked(node)) until = DurabilityLevel.OnDisk;
+        if (until.NeedsLinkedStore && !HasResponsiveStore()) until = DurabilityLevel.OnDisk;
         var (log, keys) = (node.State.Log, node.State.Keys);
         var (now, timeoutMs) = (node.At.Now, (long)until.Timeout.TotalMilliseconds);
         var peerTimeoutMs = (long?)until.PeerTimeout?.TotalMilliseconds ?? timeoutMs;
@@ -276,6 +277,17 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         _stored = stored;
     }
 
+    /// <summary>
+    /// Whether a linked store may confirm a new message in time. A frozen peer, or one that is copying the store, has
+    /// not even received the last overdue message. Without this test, it would delay every call by the whole timeout.
+    /// </summary>
+    private bool HasResponsiveStore()
+    {
+        foreach (var link in node.Links.All)
+            if (link.Peer is { LogId: not 0 } peer && peer.Cursor.Acked >= _overdueEnd) return true;
+        return false;
+    }
+
     private void UpdateStoreBackpressure() => node.State.Orderer.IsPausedForStore = node.State.Retention.IsStoreBehind;
 
     /// <summary>Completes the waiting appends that have become durable or have timed out.</summary>
@@ -307,6 +319,9 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
             if (awaitsPeers) _nextTimeoutAt = Math.Min(_nextTimeoutAt, peersAwaitedUntil);
             return false;
         }
+        if (peers == 0 && node.At.Now >= waiter.PeerTimeoutAt
+            && message is { RequiredCopies: > 0, IsKeyed: false, IsDuplicate: false })
+            _overdueEnd = Math.Max(_overdueEnd, message.Position);
         message.IsCompleted = true;
         waiter.Answer.Complete(waiter.Appended with { IsOnDisk = isHere, PeerDisks = peers });
         return true;

@@ -31,13 +31,9 @@ internal sealed class PeerStoreTracker(NodeServices node, Func<bool> mayHaveEarl
     private bool _hasMetStore;
 
     public PeerStoreState State =>
-        IsAnyLinked(node) ? PeerStoreState.Linked
+        node.Links.All.Exists(static link => link.Peer is { LogId: not 0 }) ? PeerStoreState.Linked
         : _lostAt.Values.Any(IsRecent) || ExpectsEarlierStores ? PeerStoreState.Unreachable
         : PeerStoreState.None;
-
-    /// <summary>True if the node that owns <paramref name="services"/> has a link to a peer that has a store.</summary>
-    public static bool IsAnyLinked(NodeServices services) =>
-        services.Links.All.Exists(static link => link.Peer is { LogId: not 0 });
 
     /// <summary>
     /// When a link to a store last ended, and the key change up to which other stores had acknowledged everything. The
