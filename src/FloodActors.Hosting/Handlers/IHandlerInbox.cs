@@ -6,6 +6,9 @@ namespace FloodActors.Hosting;
 /// </summary>
 internal interface IHandlerInbox
 {
+    /// <summary>Whether the calling code runs in the transaction of an inbox step.</summary>
+    bool IsInStep { get; }
+
     /// <summary>Throws if the inbox's options cannot take effect. It runs before the first handler starts.</summary>
     void Check();
 

@@ -1,3 +1,4 @@
+using System.Transactions;
 using FloodActors.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -17,6 +18,7 @@ internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFlo
 
     public async Task<MessageId> EnqueueAsync<TJob>(TJob job, CancellationToken cancellation = default)
     {
+        ThrowIfInTransaction();
         var registration = _catalog.Find(job, Flood);
         var append = await registration.EncodeAsync(scope, Flood, job!, cancellation).ConfigureAwait(false);
         return await JobAppender.AppendAsync(Flood, registration.Topic, append, cancellation).ConfigureAwait(false);
@@ -25,6 +27,7 @@ internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFlo
     public async Task<MessageId> ScheduleAsync<TJob>(
         TJob job, DateTimeOffset dueAt, CancellationToken cancellation = default)
     {
+        ThrowIfInTransaction();
         var registration = _catalog.Find(job, Flood);
         var append = await registration.EncodeAsync(scope, Flood, job!, cancellation).ConfigureAwait(false);
         var (id, change) = await Flood.Services.Schedule.IssueJobAsync(registration.Topic, append, dueAt)
@@ -44,4 +47,27 @@ internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFlo
     public Task<JobCommandResult> RetryNowAsync(
         MessageId id, string? group = null, CancellationToken cancellation = default) =>
         new FloodJobClient(Flood).RetryNowAsync(id, group, cancellation);
+
+    private static bool HasAmbientTransaction()
+    {
+        try
+        {
+            return Transaction.Current is not null;
+        }
+        catch (InvalidOperationException)
+        {
+            // The scope is complete, but its transaction commits only when the scope is disposed.
+            return true;
+        }
+    }
+
+    private void ThrowIfInTransaction()
+    {
+        var place = scope.GetService<IHandlerInbox>()?.IsInStep == true ? "the work of RunOnceAsync"
+            : HasAmbientTransaction() ? "a TransactionScope" : null;
+        if (place is not null)
+            throw new InvalidOperationException(
+                $"IFloodJobs was called inside {place}, so the job would run even if that transaction rolled back. "
+                + "Use IFloodJobOutbox, which saves the job in the transaction, or enqueue after the commit.");
+    }
 }

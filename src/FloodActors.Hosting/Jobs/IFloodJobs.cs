@@ -23,7 +23,10 @@ public interface IFloodJobs
     /// The declared type. Its registration is used if the runtime class of the job is not registered.
     /// </typeparam>
     /// <returns>The job's id, which its handler sees as the message's id.</returns>
-    /// <exception cref="InvalidOperationException">The class is not registered in this flood.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// The class is not registered in this flood, or the caller is in a <c>TransactionScope</c> or an inbox step, which
+    /// need <c>IFloodJobOutbox</c>.
+    /// </exception>
     /// <exception cref="FloodRejectedException">The job was rejected, for example because it is too large.</exception>
     /// <exception cref="FloodDurabilityException">This node's store has not confirmed the job.</exception>
     Task<MessageId> EnqueueAsync<TJob>(TJob job, CancellationToken cancellation = default);

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Serialization;
+using System.Transactions;
 using FloodActors.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -148,6 +149,55 @@ public sealed partial class EnqueueTests : EnqueueTest
         // A slow machine only lengthens the wait, so this lower bound cannot fail by chance.
         Assert.True(waited > TimeSpan.FromSeconds(1), $"The call returned after {waited}.");
         await ExpectAsync((Welcome, await enqueuing));
+    }
+
+    [Fact, Trait("Tier", "Integration")]
+    public async Task Frozen_store_delays_only_the_first_call_and_is_awaited_again_once_it_has_caught_up()
+    {
+        using var thawed = new ManualResetEventSlim();
+        var shop = await StartAsync(services => services.AddFloodJob<SendWelcome>("welcome"));
+        await TestHostHelpers.WaitUntilReady(await StartAsync(services => services.Configure<FloodHostingOptions>(
+            options => options.Configure = settings => settings with { Validator = new Freezer(thawed) })));
+        var other = FloodOf(shop).Topic<int>("other");
+        await other.PublishAsync(0, new() { Durability = DurabilityLevel.OnPeers(1) });
+
+        var enqueuing = EnqueueAllAsync().WaitAsync(Eventually.DefaultTimeout / 2);
+        await Task.WhenAny(enqueuing);
+        thawed.Set();
+        await enqueuing;
+
+        await FloodOf(shop).FlushAsync();
+        var appended = await other.AppendAsync(1, new AppendOptions { Until = Nodes.Node.JobDurability });
+        Assert.Equal(1, Assert.IsType<Appended>(appended).PeerDisks);
+
+        // With a wait of two seconds for each job, the loop would exceed the timeout.
+        async Task EnqueueAllAsync()
+        {
+            for (var count = 0; count < Eventually.DefaultTimeout.TotalSeconds / 2; count++)
+                await JobsOf(shop).EnqueueAsync(Welcome);
+        }
+    }
+
+    [Fact]
+    public async Task Ambient_transaction_refuses_a_job_unless_the_caller_suppresses_it()
+    {
+        var jobs = JobsOf(await StartAsync(AddWelcome));
+        MessageId deliberate;
+        using (var transaction = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled))
+        {
+            await AssertRefusedAsync(() => jobs.EnqueueAsync(Welcome));
+            await AssertRefusedAsync(() => jobs.ScheduleAsync(Welcome, DateTimeOffset.UtcNow));
+            using (new TransactionScope(TransactionScopeOption.Suppress, TransactionScopeAsyncFlowOption.Enabled))
+                deliberate = await jobs.EnqueueAsync(Welcome);
+            transaction.Complete();
+            await AssertRefusedAsync(() => jobs.EnqueueAsync(Welcome));
+        }
+
+        await ExpectAsync((Welcome, deliberate), (Welcome, await jobs.EnqueueAsync(Welcome)));
+
+        static async Task AssertRefusedAsync(Func<Task> call) => Assert.Contains(
+            "IFloodJobOutbox", (await Assert.ThrowsAsync<InvalidOperationException>(call)).Message,
+            StringComparison.Ordinal);
     }
 
     private static void AddWelcome(IServiceCollection services) =>

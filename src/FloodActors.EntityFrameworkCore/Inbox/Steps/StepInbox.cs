@@ -25,6 +25,8 @@ internal sealed class StepInbox : IHandlerInbox
         _sharedReceipts = _runner.Coverage.Names.ToDictionary(name => name, _runner.Coverage.FindSharedReceipts);
     }
 
+    public bool IsInStep => TransactionGuard.Current is not null;
+
     public void Check()
     {
         if (_runner.Coverage.FindProblem() is { } problem)

@@ -1,10 +1,30 @@
 using System.Transactions;
+using FloodActors.Jobs;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
 
 /// <summary>Tests which calls the inbox refuses, and which consumer names its receipts have.</summary>
 public sealed class StepRegistrationTests : StepTest
 {
+    [Fact]
+    public async Task Direct_job_is_refused_inside_a_step_and_accepted_after_it()
+    {
+        var (refusal, later) = ((Exception?)null, default(MessageId));
+        var service = await StartStepsAsync(
+            async call =>
+            {
+                var jobs = call.Scope.GetRequiredService<IFloodJobs>();
+                await call.OnceAsync(async () => refusal = await Record.ExceptionAsync(() => jobs.EnqueueAsync(1)));
+                later = await jobs.EnqueueAsync(2);
+            },
+            configure: services => services.AddFloodJob<int>("mail"));
+        await service.AppendAsync("a");
+        await Eventually.Holds(() => later != default, "the handler has returned");
+
+        Assert.Matches("RunOnceAsync.*IFloodJobOutbox", Assert.IsType<InvalidOperationException>(refusal).Message);
+        Assert.Equal(later, (await service.Flood.ReadAsync().SingleAsync(one => one.Topic == "flood-job.mail")).Id);
+    }
+
     /// <summary>A handler that catches the error fails too, if the step executor has refused the call.</summary>
     [Theory, InlineData(false), InlineData(true)]
     public async Task Wrong_call_fails_with_the_remedy_and_commits_nothing(bool catchesAll)
