@@ -25,18 +25,18 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
 
-    private volatile Cached<HashSet<long>> _existing = new([], ReadAt: 0);
-    private volatile Cached<List<RememberedGroup>> _groups = new([], ReadAt: 0);
+    private volatile Cached<HashSet<long>> _existing = new([], ReadAt: default);
+    private volatile Cached<List<RememberedGroup>> _groups = new([], ReadAt: default);
     private long _warnedInTerm = -1;
     private bool _isFailing;
 
-    public bool IsWorking => lease.View?.IsWorking(Environment.TickCount64) == true;
+    public bool IsWorking => lease.View?.IsWorking(LeaseClock.Now) == true;
 
-    public bool IsExcluded => lease.View?.IsExcluded(Environment.TickCount64) != false;
+    public bool IsExcluded => lease.View?.IsExcluded(LeaseClock.Now) != false;
 
-    public bool IsStandby => lease.View?.IsFresh(Environment.TickCount64) == true && IsExcluded;
+    public bool IsStandby => lease.View?.IsFresh(LeaseClock.Now) == true && IsExcluded;
 
-    public string Description => (lease.View is { } view && view.IsFresh(Environment.TickCount64) ? view : null) switch
+    public string Description => (lease.View is { } view && view.IsFresh(LeaseClock.Now) ? view : null) switch
     {
         null => $"This instance has not been able to read the lease of {name}, and does not work for that database.",
         { IsAvailable: true } => $"No instance holds the lease of {name}.",
@@ -54,7 +54,7 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
             await lease.Known.WaitAsync(QueryTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (lease.View is not { } view) return FenceVerdict.Withhold;
         if (mark.Row.Outbox != lease.Outbox) return FenceVerdict.Deliver;
-        if (!view.IsFresh(Environment.TickCount64)) return FenceVerdict.Withhold;
+        if (!view.IsFresh(LeaseClock.Now)) return FenceVerdict.Withhold;
         if (view.IsInThisFlood && view.Holder!.Term == mark.Term) return FenceVerdict.Deliver;
         try
         {
@@ -79,7 +79,7 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
 
     private async ValueTask<bool> IsFinishedAsync(KeptRowMark mark, PendingDelivery? delivery)
     {
-        var (id, now) = (mark.Row.Id, Environment.TickCount64);
+        var (id, now) = (mark.Row.Id, LeaseClock.Now);
         // Use the cached ids and groups only to conclude that a message is unfinished. Concluding that it is finished
         // needs a new query, because a row that the cache lacks may have been committed after the cache was filled.
         if (_existing.FreshAt(now)?.Contains(id) == true) return false;
@@ -119,9 +119,9 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
         return groups.Exists(group => group.Name == pending.Group && group.SinceUnixMs <= keptAt);
     }
 
-    private sealed record Cached<T>(T Value, long ReadAt)
+    private sealed record Cached<T>(T Value, MonotonicAndWallTime ReadAt)
         where T : class
     {
-        public T? FreshAt(long now) => now - ReadAt < CacheMs ? Value : null;
+        public T? FreshAt(MonotonicAndWallTime now) => LeaseClock.LongestElapsedMs(ReadAt, now) < CacheMs ? Value : null;
     }
 }

@@ -1,3 +1,5 @@
+using System.IO.Hashing;
+using System.Text;
 using FloodActors.Presence;
 using Microsoft.Extensions.Logging;
 
@@ -15,6 +17,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
     private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _gate = new();
     private volatile LeaseView? _view;
+    private volatile LeaseHolder? _self; // without a term; set by the first read
     private volatile bool _isContending;
 
     /// <summary>This instance's latest observation of the lease; null until the lease has been read.</summary>
@@ -29,7 +32,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
     public long Outbox { get; set; }
 
     public bool IsHeld(LeaseHolder holder) =>
-        _view is { } view && view.Holder == holder && view.IsFresh(Environment.TickCount64);
+        _view is { } view && view.Holder == holder && view.IsFresh(LeaseClock.Now);
 
     /// <summary>
     /// Reads the lease periodically, except while this instance is acquiring or renewing it. Ends only with an
@@ -77,14 +80,12 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
 
     private async Task<(LeaseHolder Holder, FencingToken Token)> AcquireAsync(CancellationToken cancellation)
     {
-        var incarnation = (await flood.GetOriginAsync().ConfigureAwait(false)).Incarnation;
-        for (LeaseHolder? awaited = null; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))
+        LeaseHolder? awaited = null;
+        for (; ; await Task.Delay(_view!.ContenderPollMs, cancellation).ConfigureAwait(false))
         {
             var view = await ReadAsync(cancellation).ConfigureAwait(false);
-            var self = new LeaseHolder(
-                DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), incarnation,
-                $"{PresenceService.NameOf(flood)} on {Environment.MachineName}");
-            if (!view.IsAvailable && view.Holder!.Incarnation != incarnation)
+            var self = _self! with { Term = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() };
+            if (!view.IsAvailable && view.Holder!.Incarnation != self.Incarnation)
             {
                 if (view.Holder != awaited) logger.LeaseAwaited(NameOf(awaited = view.Holder), name);
             }
@@ -139,19 +140,20 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
 
     private async Task<LeaseView> ReadAsync(CancellationToken cancellation)
     {
-        var started = Environment.TickCount64;
+        _self ??= await DescribeSelfAsync().ConfigureAwait(false);
+        var started = LeaseClock.Now;
         var row = await QueryAsync(
             state => state.ReadAsync(RowName, OutboxStateJson.Default.LeaseHolder, cancellation), cancellation)
             .ConfigureAwait(false);
         var isInThisFlood = row.Value is { } holder && await CanReachAsync(holder).ConfigureAwait(false);
         // Keep the current view if it comes from a concurrent read or write that began at the same time as this read,
         // or later. This read's result may be the older one.
-        lock (_gate) return _view?.ReadAt >= started ? _view : Observe(row, isInThisFlood, started);
+        lock (_gate) return _view?.ReadAt.Now >= started.Now ? _view : Observe(row, isInThisFlood, started);
     }
 
     private async Task<bool> TryWriteAsync(long? expected, LeaseHolder? holder, CancellationToken cancellation)
     {
-        var started = Environment.TickCount64;
+        var started = LeaseClock.Now;
         var version = await QueryAsync(
             state => state.TryWriteAsync(RowName, expected, holder!, OutboxStateJson.Default.LeaseHolder, cancellation),
             cancellation).ConfigureAwait(false);
@@ -163,16 +165,27 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         database.UseAsync(table => query(table.State))
             .WaitAsync(TimeSpan.FromMilliseconds(timing.DurationMs), cancellation);
 
-    private async Task<bool> CanReachAsync(LeaseHolder holder) =>
-        holder.Incarnation == (await flood.GetOriginAsync().ConfigureAwait(false)).Incarnation
+    private async Task<LeaseHolder> DescribeSelfAsync()
+    {
+        var incarnation = (await flood.GetOriginAsync().ConfigureAwait(false)).Incarnation;
+        var path = Path.Combine(Environment.CurrentDirectory, flood.Settings.StorePath);
+        return new(Term: 0, incarnation, $"{PresenceService.NameOf(flood)} on {Environment.MachineName}")
+        {
+            Store = await flood.GetStoreIdAsync().ConfigureAwait(false),
+            Place = XxHash3.HashToUInt64(Encoding.UTF8.GetBytes($"{Environment.MachineName}:{path}")),
+        };
+    }
+
+    private async Task<bool> CanReachAsync(LeaseHolder holder) => holder.Incarnation == _self!.Incarnation
         || (await flood.Services.PresenceAsync().ConfigureAwait(false)).Incarnations().Reachable
             .Contains(PresenceService.WriterOf(new MessageId(holder.Incarnation, 0)));
 
-    private LeaseView Observe(Versioned<LeaseHolder> row, bool isInThisFlood, long started)
+    private LeaseView Observe(Versioned<LeaseHolder> row, bool isInThisFlood, MonotonicAndWallTime started)
     {
         lock (_gate)
         {
-            _view = new LeaseView(row, isInThisFlood, started, Environment.TickCount64, timing).After(_view);
+            var view = new LeaseView(row, isInThisFlood, started, Environment.TickCount64, timing);
+            _view = _view is { } earlier ? view.After(earlier) : view.AtStartOf(_self!);
             _known.TrySetResult();
             return _view;
         }

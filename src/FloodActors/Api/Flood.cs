@@ -259,6 +259,9 @@ public sealed partial class Flood : IExtension
     /// <summary>Returns the identity of this run of the node.</summary>
     internal Task<Origin> GetOriginAsync() => Invoke(node => node.State.Self);
 
+    /// <summary>Returns the id of the store's log, which a restart keeps; 0 without a store.</summary>
+    internal Task<ulong> GetStoreIdAsync() => Invoke(node => node.State.StoredLog.Log);
+
     internal Task<T> Invoke<T>(Func<Node, T> query) => Ask<T>(answer => new FloodCommand.Read<T>(query, answer));
 
     /// <summary>Calls the node on its actor's thread, and waits until the node completes the call.</summary>

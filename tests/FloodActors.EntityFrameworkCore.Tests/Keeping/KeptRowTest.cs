@@ -21,7 +21,11 @@ public abstract class KeptRowTest : OutboxTest
     protected static DateTimeOffset NextMonth { get; } = DateTimeOffset.UtcNow.AddDays(30);
 
     /// <summary>The default lease, which is so long that it cannot expire on a busy machine.</summary>
-    protected static LeaseTimingChoice Lasting => new(new(PollMs: 100, ValidityMs: 600_000, DurationMs: 900_000));
+    protected static LeaseTimingChoice Lasting =>
+        new(new(PollMs: 100, ValidityMs: 600_000, DurationMs: 900_000, MissedRenewalMs: 900_000));
+
+    /// <summary>A lease that expires only if its holder has vanished from the flood.</summary>
+    protected static LeaseTimingChoice ExpiringIfVanished => new(Lasting.Timing with { MissedRenewalMs = 1_000 });
 
     protected static LeaseTimingChoice Expiring => new(Timing);
 

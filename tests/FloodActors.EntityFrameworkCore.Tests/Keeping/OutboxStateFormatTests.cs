@@ -11,6 +11,10 @@ public sealed class OutboxStateFormatTests
         """{"term":1,"incarnation":18446744073709551615,"instance":"a on b"}""", OutboxStateJson.Default.LeaseHolder);
 
     [Fact]
+    public void Lease_with_a_store_keeps_its_format() => AssertRoundTrip(
+        """{"term":1,"incarnation":2,"instance":"a on b","store":3,"place":4}""", OutboxStateJson.Default.LeaseHolder);
+
+    [Fact]
     public void Groups_keep_their_format() => AssertRoundTrip(
         """[{"group":"audit","topic":"orders","since":1}]""", OutboxStateJson.Default.ListRememberedGroup);
 

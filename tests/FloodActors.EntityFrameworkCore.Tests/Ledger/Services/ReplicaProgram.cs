@@ -16,7 +16,8 @@ internal static class ReplicaProgram
     public const string Name = "ledger";
 
     /// <summary>A short lease moves in more of the faults, and shortens the wait after each.</summary>
-    public static LeaseTiming Lease { get; } = new(PollMs: 1_000, ValidityMs: 3_500, DurationMs: 5_000);
+    public static LeaseTiming Lease { get; } =
+        new(PollMs: 1_000, ValidityMs: 3_500, DurationMs: 5_000, MissedRenewalMs: 2_000);
 
     public static async Task RunAsync(string[] args)
     {
