@@ -1,3 +1,5 @@
+using FloodActors.Groups.Records;
+
 namespace FloodActors.Groups.Tests.Simulation;
 
 /// <content>Checks the consumer group's guarantees from what handlers and stores observe, never from a member's own
@@ -179,6 +181,25 @@ internal sealed partial class GroupSimulation
             if (job.Calls.Count <= _policy.MaxAttempts) Fail($"{job} was not retried after the outage");
     }
 
+    public void OnDeadLettered(WorkDeadLettered record)
+    {
+        var job = _jobs[record.Id];
+        job.WasDeadLettered = true;
+        job.WasDeadLetteredWithoutExcuse |=
+            record.Reason != GroupDeadLetterTracker.OwnerLacksMessage || !HasOnlyUnidentifiableCopies(job);
+    }
+
+    /// <summary>
+    /// Whether two nodes appended a finished job, and the members hold it only in stores that never got its completion
+    /// record. This is the documented case in which a finished job becomes a dead letter. A member that has had both
+    /// the copy and the record must cover that copy in its checkpoint.
+    /// </summary>
+    private bool HasOnlyUnidentifiableCopies(SimWorkMessage job) => job is { HasEnded: true, HasLostCompletion: true }
+        && job.SequenceIds.Count(id => id.Low != 0) > 1
+        && !_consumers.Any(node => node.Store.Holds(job) && node.Store.Log.Exists(stored =>
+            stored.Message.Body is SimCoordinationRecord { Payload: WorkCompleted done }
+            && done.ContentIds.Contains(job.Id)));
+
     private void CheckNothingIsLost()
     {
         foreach (var process in Members)
@@ -191,9 +212,8 @@ internal sealed partial class GroupSimulation
         var isBlameless = !Has(
             Faults.BrokenMember | Faults.Outages | Faults.Overflow | Faults.FatalMessage | Faults.Kills
             | Faults.Partitions | Faults.Freezes | Faults.Starvation);
-        if (isBlameless && _jobs.Values.FirstOrDefault(
-            job => job is
-                { Kind: SimHandlerBehavior.Normal or SimHandlerBehavior.Slow, WasDeadLettered: true }) is { } healthy)
+        if (isBlameless && _jobs.Values.FirstOrDefault(job => job.WasDeadLetteredWithoutExcuse
+            && job.Kind is SimHandlerBehavior.Normal or SimHandlerBehavior.Slow) is { } healthy)
             Fail($"{healthy} was dead-lettered");
     }
 

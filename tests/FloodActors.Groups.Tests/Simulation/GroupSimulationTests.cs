@@ -209,6 +209,11 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     public void Finished_job_without_a_number_does_not_become_a_dead_letter(int seed, Faults faults) =>
         new GroupSimulation(seed, faults | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
 
+    [Theory]
+    [InlineData(229, Faults.None), InlineData(2_693, Faults.JobCommands | Faults.LongDelays)]
+    public void Group_drains_when_an_old_store_returns_with_another_copy_of_a_finished_job(int seed, Faults faults) =>
+        new GroupSimulation(seed, faults | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
+
     [Fact]
     public void Job_that_a_second_replay_brings_waits_for_the_mirror_of_its_predecessor() =>
         new GroupSimulation(seed: 1_238, Faults.LongDelays | Operations | Faults.WorkSharing | Faults.ContentIds).Run();

@@ -46,6 +46,9 @@ internal sealed class SimWorkMessage(int index, MessageId id, int key, SimHandle
 
     public bool WasDeadLettered { get; set; }
 
+    /// <summary>Whether the job has become a dead letter for another reason than an unidentifiable copy.</summary>
+    public bool WasDeadLetteredWithoutExcuse { get; set; }
+
     public bool WasDiscarded { get; set; }
 
     public bool IsCancellationRequested { get; set; }

@@ -26,7 +26,7 @@ internal sealed partial class SimProcess : IGroupDriver
     public void Append(GroupMessage record)
     {
         _world.CheckOutcomes(this, record);
-        if (record is WorkDeadLettered { Attempts: > 0 } dead) _world.JobOf(dead.Id).WasDeadLettered = true;
+        if (record is WorkDeadLettered { Attempts: > 0 } dead) _world.OnDeadLettered(dead);
         if (record is WorkDeadLettered { Attempts: > 0, Reason: GroupDeadLetterTracker.OwnerLacksMessage } lacking
             && Store.Retained.Any(stored => stored.Message.Id == lacking.Id))
             throw new GroupGuaranteeViolationException($"{this} claims to lack {_world.JobOf(lacking.Id)}");
