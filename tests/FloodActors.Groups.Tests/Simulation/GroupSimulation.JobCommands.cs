@@ -40,6 +40,7 @@ internal sealed partial class GroupSimulation
     /// Whether a cancellation has had time to reach a member, from its own store or from an undisturbed node. A member
     /// that has just started gets no allowance for its own store. A dead letter outlives the request in the log, and an
     /// operator may then retry it. A job that checkpoints cannot identify may be repeated, as after a success.
+    /// Retention deletes the request together with a job that has succeeded, so other nodes need not supply it.
     /// </summary>
     private bool MustKnowOfCancellation(SimProcess process, SimWorkMessage job) => job.IsCancellationRequested
         && !(IsRepaired && job.WasDeadLettered) && !(job.WasCancelled && job.MayBeForgotten)
@@ -47,7 +48,8 @@ internal sealed partial class GroupSimulation
             other.Node.Store.Log.Exists(stored =>
                 stored.Message.Body is SimCoordinationRecord { Payload: CancellationRequested request }
                 && request.Id == job.Id && Now - stored.ReceivedAt >= (other == process ? ReadMs : PropagationMs))
-            && (other == process || IsUndisturbedSince(other, Now - SettleMs)));
+            && (other == process
+                || (IsUndisturbedSince(other, Now - SettleMs) && !(job.HasSucceeded && job.MayBeForgotten))));
 
     /// <summary>
     /// Returns the job that must precede this one. A cancelled job gives up its place in its ordering key, even while

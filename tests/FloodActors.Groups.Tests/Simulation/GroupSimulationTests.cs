@@ -215,6 +215,12 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         new GroupSimulation(seed, faults | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
 
     [Fact]
+    public void Group_drains_when_retention_cuts_a_log_copy_between_a_job_without_a_number_and_its_completion() =>
+        new GroupSimulation(
+            seed: 3_127, Faults.JobCommands | Faults.LongDelays | Operations | Faults.WorkSharing | Faults.ContentIds)
+            .Run();
+
+    [Fact]
     public void Job_that_a_second_replay_brings_waits_for_the_mirror_of_its_predecessor() =>
         new GroupSimulation(seed: 1_238, Faults.LongDelays | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
 
