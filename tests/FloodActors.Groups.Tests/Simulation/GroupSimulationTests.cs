@@ -224,6 +224,12 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     public void Job_that_a_second_replay_brings_waits_for_the_mirror_of_its_predecessor() =>
         new GroupSimulation(seed: 1_238, Faults.LongDelays | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
 
+    [Theory]
+    [InlineData(4_181, Faults.None), InlineData(4_265, Faults.ContentIds)]
+    public void Dead_letter_is_no_suspect_again_after_a_member_that_missed_its_retry_rewrites_it(
+        int seed, Faults faults) => new GroupSimulation(
+        seed, faults | Faults.LenientRetries | Faults.Outages | Operations | Failures | Faults.WorkSharing).Run();
+
     [Theory, Trait("Tier", "Integration")]
     [InlineData(InjectedGroupDefect.NoHandoverGrace, Faults.WrongPresence)]
     [InlineData(InjectedGroupDefect.AckHidesInFlight, Faults.Deployments)]

@@ -96,6 +96,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
 
     public void OnDeadLettered(WorkDeadLettered record, bool isOwn)
     {
+        if (!isOwn && record.Attempts < AttemptsOf(record.Id)) return;
         var entry = GetOrAdd(record.Id);
         // Keep the original failure reason if this record only says that the partition's owner lacks the message.
         if (!entry.IsDead || record.Reason != OwnerLacksMessage) Describe(entry, record.Reason, record.Attempts);
@@ -130,13 +131,18 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         }
         var entry = GetOrAdd(id);
         entry.SinceUnixMs = value.SinceUnixMs ?? entry.SinceUnixMs;
-        // Only an up-to-date replicated value decides whether the dead letter is retried automatically. A value that
-        // counts fewer attempts than this member knows was written before the latest failure.
-        if (!entry.IsValueStale && attempts >= entry.Attempts)
+        entry.IsValueBehind = !entry.IsValueStale && attempts < AttemptsOf(id);
+        if (entry.IsValueBehind)
+        {
+            entry.ReplicateAt = Math.Max(entry.ReplicateAt, context.Now + ReplicationTurnMs);
+        }
+        else if (!entry.IsValueStale)
+        {
             entry.SuspectedAt = value.IsSuspected ? entry.SuspectedAt ?? context.Now : null;
-        // The values of a large queue omit the exception details. Keep the details that this member already has.
-        var isKnown = attempts == entry.Attempts && reason == DeadLetterReason.WithoutException(entry.Reason);
-        if (!entry.IsValueStale && !isKnown) Describe(entry, reason, attempts);
+            // The values of a large queue omit the exception details. Keep the details that this member already has.
+            if (attempts != entry.Attempts || reason != DeadLetterReason.WithoutException(entry.Reason))
+                Describe(entry, reason, attempts);
+        }
         if (entry.SequenceId == id) entry.SequenceId = value.SequenceId;
         (entry.IsReplicated, entry.WasRefused) = (true, false);
         MarkDead(entry);
@@ -219,7 +225,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
             Copy(entry);
             Replicate(entry);
             if (entry is { IsCopyCurrent: true, IsCopying: false, NeedsClassification: false, IsValueStale: false }
-                && (entry.IsReplicated || !entry.IsDead)) _unsettled.Remove(entry);
+                && !entry.IsValueBehind && (entry.IsReplicated || !entry.IsDead)) _unsettled.Remove(entry);
             // Forget a dead letter whose payload never arrived. If the message arrives later, it is delivered again.
             else if (entry is { HasCopy: false, IsCopying: false, Position: null, Payload: null }
                 && admittedUpTo >= entry.SeenAtPosition && context.Now - entry.CreatedAt >= context.Timeouts.StallMs)
@@ -292,8 +298,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     private void Replicate(TrackedDeadLetter entry)
     {
         if (entry is not { IsDead: true, HasCopy: true, IsCopyCurrent: true, IsCopying: false }
-            || (entry.IsReplicated && !entry.IsValueStale) || context.Now < entry.ReplicateAt) return;
-        (entry.IsValueStale, entry.ReplicateAt) = (false, context.Now + ReplicationRetryMs);
+            || entry is { IsReplicated: true, IsValueStale: false, IsValueBehind: false }
+            || context.Now < entry.ReplicateAt) return;
+        (entry.IsValueStale, entry.IsValueBehind, entry.ReplicateAt) = (false, false, context.Now + ReplicationRetryMs);
         entry.ReplicationAttempts++;
         context.Driver.ReplicateDeadLetter(new(entry.Id, entry.SequenceId, entry.SuspectedAt is not null));
     }
@@ -365,6 +372,12 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         /// Whether the replicated dead letter must be rewritten, because this member has a newer failure reason.
         /// </summary>
         public bool IsValueStale { get; set; }
+
+        /// <summary>
+        /// Whether the replicated dead letter counts fewer attempts than this member knows of. The last writer wins,
+        /// even if it has missed a failure, so this member rewrites the value unless a current one arrives first.
+        /// </summary>
+        public bool IsValueBehind { get; set; }
 
         public long ReplicateAt { get; set; } = long.MinValue;
 
