@@ -230,6 +230,11 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         int seed, Faults faults) => new GroupSimulation(
         seed, faults | Faults.LenientRetries | Faults.Outages | Operations | Failures | Faults.WorkSharing).Run();
 
+    [Fact]
+    public void Thawed_member_whose_probe_gets_no_reply_starts_nothing_with_its_old_token() => new GroupSimulation(
+        seed: 4_197, Faults.RecurringPolicy | Faults.JobCommands | Operations | Failures | Faults.Outages
+            | Faults.WorkSharing | Faults.ContentIds).Run();
+
     [Theory, Trait("Tier", "Integration")]
     [InlineData(InjectedGroupDefect.NoHandoverGrace, Faults.WrongPresence)]
     [InlineData(InjectedGroupDefect.AckHidesInFlight, Faults.Deployments)]

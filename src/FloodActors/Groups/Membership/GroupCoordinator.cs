@@ -39,6 +39,7 @@ internal sealed class GroupCoordinator
     private bool _expectsProbeReply;
     private bool _hasInconclusiveReply;
     private bool _mayHaveLostLinks;
+    private bool _isViewUnconfirmed; // the probe after a freeze has timed out, and no view has followed
     private long _highestGeneration;
     private long _highestGenerationAt;
     private bool _isExcusedFromView; // left out of views on purpose, because it is on standby
@@ -241,15 +242,17 @@ internal sealed class GroupCoordinator
             _expectsProbeReply |= _detector.Reachable.Count > 1;
             var isPatient = isSyncing || (_expectsProbeReply && !_hasInconclusiveReply);
             if (now - sentAt < (isPatient ? _context.Timeouts.AckTimeoutMs : _context.Timeouts.RelinkMs)) return;
-            _probeSentAt = null;
+            (_probeSentAt, _isViewUnconfirmed) = (null, true);
         }
         if (View is not null && _barrier.MarkUnresponsive(View, now)) OnReachableChanged();
         var hasMissedView = IsBehind
             && now - _highestGenerationAt >= _barrier.ExtendForBacklog(_context.Timeouts.SuspicionMs, now);
         if (hasMissedView) _superseded |= Queues.InFlight;
-        if (!IsBehind) Acquire(isSyncing);
-        BlockKeys();
         _proposer.Tick(View, _joinedAt, _highestGeneration, hasMissedView);
+        // A member that has not replied may have worked with a higher fencing token, so wait for a view that is due.
+        _isViewUnconfirmed &= _proposer.IsWaitingToPropose;
+        if (!IsBehind && !_isViewUnconfirmed) Acquire(isSyncing);
+        BlockKeys();
     }
 
     /// <summary>
@@ -307,7 +310,7 @@ internal sealed class GroupCoordinator
             _barrier.Prune(previous, next: view, _viewAt, now);
         }
         _barrier.AwaitAcks(previous, now);
-        (View, _viewAt) = (view, now);
+        (View, _viewAt, _isViewUnconfirmed) = (view, now, false);
         _proposer.OnViewFollowed();
         Quorum?.Follow(view, now);
         if (!HasJoined) return orphaned;
