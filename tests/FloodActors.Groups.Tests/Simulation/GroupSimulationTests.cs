@@ -209,9 +209,31 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     public void Finished_job_without_a_number_does_not_become_a_dead_letter(int seed, Faults faults) =>
         new GroupSimulation(seed, faults | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
 
+    [Theory]
+    [InlineData(229, Faults.None), InlineData(2_693, Faults.JobCommands | Faults.LongDelays)]
+    public void Group_drains_when_an_old_store_returns_with_another_copy_of_a_finished_job(int seed, Faults faults) =>
+        new GroupSimulation(seed, faults | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
+
+    [Fact]
+    public void Group_drains_when_retention_cuts_a_log_copy_between_a_job_without_a_number_and_its_completion() =>
+        new GroupSimulation(
+            seed: 3_127, Faults.JobCommands | Faults.LongDelays | Operations | Faults.WorkSharing | Faults.ContentIds)
+            .Run();
+
     [Fact]
     public void Job_that_a_second_replay_brings_waits_for_the_mirror_of_its_predecessor() =>
         new GroupSimulation(seed: 1_238, Faults.LongDelays | Operations | Faults.WorkSharing | Faults.ContentIds).Run();
+
+    [Theory]
+    [InlineData(4_181, Faults.None), InlineData(4_265, Faults.ContentIds)]
+    public void Dead_letter_is_no_suspect_again_after_a_member_that_missed_its_retry_rewrites_it(
+        int seed, Faults faults) => new GroupSimulation(
+        seed, faults | Faults.LenientRetries | Faults.Outages | Operations | Failures | Faults.WorkSharing).Run();
+
+    [Fact]
+    public void Thawed_member_whose_probe_gets_no_reply_starts_nothing_with_its_old_token() => new GroupSimulation(
+        seed: 4_197, Faults.RecurringPolicy | Faults.JobCommands | Operations | Failures | Faults.Outages
+            | Faults.WorkSharing | Faults.ContentIds).Run();
 
     [Theory, Trait("Tier", "Integration")]
     [InlineData(InjectedGroupDefect.NoHandoverGrace, Faults.WrongPresence)]
