@@ -41,6 +41,20 @@ public sealed class FullTopicTests : OutboxTest
         await shop.WaitForHealthAsync(HealthStatus.Healthy);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Row_of_a_job_creates_the_group_whose_worker_has_never_started(bool isScheduled)
+    {
+        var web = await Build(configure: services => services.AddFloodJob<Export>("export")).StartAsync();
+        var job = new Export("report");
+        await web.SaveAsync(outbox => isScheduled
+            ? ((IFloodJobOutbox)outbox).ScheduleAsync(job, DateTimeOffset.MaxValue)
+            : ((IFloodJobOutbox)outbox).EnqueueAsync(job));
+
+        await Eventually.HoldsAsync(
+            async () => (await web.Flood.GetGroupsAsync()).Any(group => group is { Name: "export", Topic: JobTopic }),
+            "the job's group exists");
+    }
+
     [Fact]
     public async Task Successor_with_an_empty_store_publishes_the_kept_rows_before_the_waiting_ones()
     {

@@ -421,7 +421,8 @@ public class StoreLossTests : KeptRowTest
         await EnqueueAsync("earlier");
         await WaitForKeptAsync(1);
 
-        Assert.True(await web.Flood.DeleteGroupAsync("flood-job.export", "export"));
+        await Eventually.HoldsAsync(
+            () => web.Flood.DeleteGroupAsync("flood-job.export", "export"), "the group is deleted");
         await WaitForKeptAsync(0);
         await EnqueueAsync("later");
         await web.CommitAsync("no group");

@@ -1,3 +1,4 @@
+using System.Diagnostics.Metrics;
 using FloodActors.Groups.Records;
 using FloodActors.Jobs;
 using Microsoft.Extensions.DependencyInjection;
@@ -12,7 +13,13 @@ public sealed class BacklogTests : EnqueueTest
     private const string Topic = "flood-job.import";
     private const int KeepBytes = 2 << 20;
 
-    private static readonly (string, string)[] SmallStore = [("Store:KeepBytes", $"{KeepBytes}"), ("Capacity", "10")];
+    /// <summary>MaxLag shrinks with the store. Otherwise a worker would get deleted jobs from memory.</summary>
+    private static readonly (string, string)[] SmallStore =
+    [
+        ("Store:KeepBytes", $"{KeepBytes}"), ("Capacity", "10"), ("MaxLag", $"{KeepBytes / 2}"),
+        ("MaxMessageSize", "64KiB"),
+    ];
+
     private static readonly string Padding = new('x', 20_000);
 
     [Fact]
@@ -26,11 +33,37 @@ public sealed class BacklogTests : EnqueueTest
             await FillAsync(producer, KeepBytes / 10);
         }
         Assert.InRange((await FloodOf(producer).StatsAsync()).Store!.Bytes, KeepBytes / 2, KeepBytes * 3 / 2);
+        Assert.Equal(jobs.Count, await CountJobsAsync(producer));
 
         var worker = await StartAsync(AddWorker, SmallStore);
         await ExpectAsync([.. jobs]);
         Assert.Empty(Log.Warnings);
         await FillUntilAsync(producer, async () => await CountJobsAsync(producer) + await CountJobsAsync(worker) == 0);
+    }
+
+    [Fact, Trait("Tier", "Integration")]
+    public async Task Jobs_outlive_KeepFor_before_their_worker_has_ever_started()
+    {
+        var producer = await StartAsync(
+            AddProducer, ("Store:KeepFor", "1m"), ("Capacity", "10"), ("CatchUpWindow", "0s"));
+        var jobs = new List<(object, MessageId)>();
+        for (var i = 0; i < 10; i++) jobs.Add(await EnqueueAsync(producer, new Import(i)));
+        await FloodOf(producer).Topic<int>("later").PublishAsync(1);
+
+        // An idle store applies retention only once a minute, so another topic keeps it busy.
+        using var traffic = new PeriodicTimer(TimeSpan.FromSeconds(1));
+        await Eventually.HoldsAsync(
+            async () =>
+            {
+                await traffic.WaitForNextTickAsync();
+                await FillAsync(producer, Padding.Length);
+                return !await FloodOf(producer).ReadAsync(new() { Topic = "later" }).AnyAsync();
+            },
+            "a message that followed the jobs has expired");
+        Assert.Equal(jobs.Count, await CountJobsAsync(producer));
+
+        await StartAsync(AddWorker);
+        await ExpectAsync([.. jobs]);
     }
 
     [Fact]
@@ -72,6 +105,33 @@ public sealed class BacklogTests : EnqueueTest
         await ExpectAsync([.. jobs, await EnqueueLargeAsync()]);
 
         Task<(object, MessageId)> EnqueueLargeAsync() => EnqueueAsync(producer, new Import(jobs.Count, Padding));
+    }
+
+    [Fact]
+    public async Task Gauge_of_the_alert_names_the_group_while_its_topic_still_has_room()
+    {
+        var producer = await StartAsync(services => services.AddFloodJob<Import>("gauged"), SmallStore);
+        var usage = 0.0;
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, subscriber) =>
+        {
+            if (instrument.Name == "flood.store.backlog_usage") subscriber.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<double>((_, value, tags, _) =>
+        {
+            if (tags is [.., ("flood.group", "gauged"), ("flood.topic", "flood-job.gauged")]) usage = value;
+        });
+        listener.Start();
+
+        for (var i = 0; i * Padding.Length < KeepBytes * 0.4; i++) await EnqueueAsync(producer, new Import(i, Padding));
+
+        await Eventually.Holds(
+            () =>
+            {
+                listener.RecordObservableInstruments();
+                return usage is >= 0.5 and < 0.7;
+            },
+            "the gauge reaches the alert's threshold");
     }
 
     [Fact]
@@ -173,14 +233,26 @@ public sealed class BacklogTests : EnqueueTest
         await Eventually.HoldsAsync(() => WaitsForDiskAsync(flood, "orders", null), "the publisher knows the group");
     }
 
-    private static async Task<bool> WaitsForDiskAsync(Flood flood, string topic, DurabilityLevel? durability)
+    [Fact]
+    public async Task Publish_to_a_groups_topic_waits_for_the_disk_of_a_linked_peer()
+    {
+        var (flood, peer) = (FloodOf(await StartAsync(_ => { })), FloodOf(await StartAsync(_ => { })));
+        await using var member = await flood.Topic<int>("orders").ConsumeAsync("billing", _ => Task.CompletedTask);
+        // The wait for a peer is bounded, so a stalled machine may need another round.
+        await Eventually.HoldsAsync(
+            () => WaitsForDiskAsync(flood, "orders", null, peer), "the peer has stored each acknowledged message");
+    }
+
+    private static async Task<bool> WaitsForDiskAsync(
+        Flood flood, string topic, DurabilityLevel? durability, Flood? peer = null)
     {
         var options = new PublishOptions { Durability = durability };
         for (var i = 0; i < 50; i++)
         {
             var id = await flood.Topic<int>(topic).PublishAsync(i, options);
-            if (!await flood.Invoke(node => node.State.Log.Read(node.State.Log.First, node.State.StoredLog.Durable)
-                .Any(message => message.Id == id))) return false;
+            if (!await (peer ?? flood).Invoke(node => node.State.Log
+                .Read(node.State.Log.First, node.State.StoredLog.Durable).Any(message => message.Id == id)))
+                return false;
         }
         return true;
     }

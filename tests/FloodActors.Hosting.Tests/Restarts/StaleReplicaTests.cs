@@ -45,6 +45,36 @@ public sealed class StaleReplicaTests : InFolder, IAsyncLifetime
     }
 
     [Fact]
+    public async Task Replica_that_left_first_sends_no_reminder_that_the_last_one_has_cancelled()
+    {
+        var (first, second) = await StartBothAsync();
+        // On a stalled machine, the reminder is due before its cancellation. The mail server is still down then.
+        var due = DateTimeOffset.UtcNow.AddSeconds(15);
+        var reminder = await JobsOf(first).ScheduleAsync(new SendMail(1), due);
+        await Eventually.HoldsAsync(
+            async () => (await JobsOf(second).GetStatusAsync(reminder)).State != JobState.Unknown,
+            "both replicas have the reminder");
+        await StopAsync(first);
+        await JobsOf(second).CancelAsync(reminder);
+        await Eventually.HoldsAsync(
+            async () => (await JobsOf(second).GetStatusAsync(reminder)).State == JobState.Cancelled,
+            "the reminder is cancelled");
+        await StopAsync(second);
+        _isMailServerDown = false;
+
+        first = await StartAsync("first");
+        await Eventually.Holds(() => _log.Contains("stays unready") || !_sent.IsEmpty, "the node reports its wait");
+        Assert.Empty(_sent);
+
+        IHost[] both = [first, await StartAsync("second")];
+        foreach (var host in both) await WaitUntilReady(host);
+        await JobsOf(first).ScheduleAsync(new SendMail(2), due);
+        await Eventually.Holds(() => _sent.Contains(2), "another reminder is sent");
+        foreach (var host in both) await host.Services.WhenFloodIdleAsync(Eventually.DefaultTimeout);
+        Assert.Equal([2], _sent);
+    }
+
+    [Fact]
     public async Task Replica_that_left_first_starts_alone_with_AloneAfter_and_needs_that_setting_only_once()
     {
         await StopInTurnAsync();
