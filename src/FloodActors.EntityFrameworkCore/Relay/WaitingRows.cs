@@ -24,7 +24,7 @@ internal sealed class WaitingRows(Flood flood)
     public static bool IsLackOfRoom(FloodRejection rejection) =>
         rejection.Reason is RejectReason.BacklogFull or RejectReason.KeysFull;
 
-    /// <summary>Adds the table's queues when a search is due. It reads one row of each.</summary>
+    /// <summary>Adds the table's queues when a search is due. The search reads one row of each queue.</summary>
     public async Task SearchAsync(OutboxTable table, CancellationToken cancellation)
     {
         if (Environment.TickCount64 < _searchAt) return;

@@ -3,23 +3,23 @@ using FloodActors.Subscriptions;
 
 namespace FloodActors.Retention;
 
-/// <summary>Who still needs a message. A later member is a stronger claim.</summary>
+/// <summary>The kind of reader that still needs a message, from the weakest claim to the strongest.</summary>
 internal enum MessageNeed
 {
     /// <summary>The message may be deleted at <c>keep-for</c> or <c>keep-bytes</c>.</summary>
     None,
 
-    /// <summary>A durable subscription has not handled it. It goes last, at <c>keep-bytes</c>.</summary>
+    /// <summary>A durable subscription has not handled the message, so only <c>keep-bytes</c> deletes it.</summary>
     Subscription,
 
-    /// <summary>A consumer group has not finished it. Only <c>keep-unhandled</c> deletes it.</summary>
+    /// <summary>A consumer group has not finished the message, so only <c>keep-unhandled</c> deletes it.</summary>
     Group,
 }
 
 /// <summary>Decides which stored messages retention must leave in place, from the offsets of their readers.</summary>
 /// <remarks>
-/// The records of a topic's groups are kept like the topic's messages. A message that stays for one reader must keep
-/// the record that another group has finished it, or a new member of that group could handle it again.
+/// The records of a topic's groups are kept like the topic's messages. If a message stays for group A, the record that
+/// group B has finished the message must stay too. A new member of B would otherwise handle the message again.
 /// </remarks>
 internal sealed class RetentionRule
 {
@@ -65,6 +65,12 @@ internal sealed class RetentionRule
             message.Position),
         var topic => NeedOf(topic, message.Position),
     };
+
+    /// <summary>Returns the need of each message in a row.</summary>
+    /// <param name="row">The messages.</param>
+    /// <param name="keepsRecords">Keeps every group record, because an earlier row may still have its message.</param>
+    public List<MessageNeed> NeedsOf(List<FloodMessage> row, bool keepsRecords) => row.ConvertAll(
+        message => keepsRecords && message.Topic == ConsumerGroupKeyFormat.Topic ? MessageNeed.Group : NeedOf(message));
 
     /// <summary>Returns who needs a message of a topic, or a record about that topic's messages.</summary>
     public MessageNeed NeedOf(string? topic, long position)

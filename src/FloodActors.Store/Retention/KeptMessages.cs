@@ -212,8 +212,7 @@ internal sealed class KeptMessages(
         {
             var messages = rows.Read(row.First);
             // Nobody can tell what a damaged row holds, so it stays until every offset has passed it.
-            var needs = messages?.ConvertAll(message => keepsRecords && message.Topic == ConsumerGroupKeyFormat.Topic
-                ? MessageNeed.Group : rule.NeedOf(message)) ?? [MessageNeed.Group];
+            var needs = messages is null ? [MessageNeed.Group] : rule.NeedsOf(messages, keepsRecords);
             found = [.. needs];
             if (found.Count > 1) rows.Split(messages!, needs, next);
         }

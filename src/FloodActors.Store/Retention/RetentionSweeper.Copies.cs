@@ -59,15 +59,11 @@ internal sealed partial class RetentionSweeper
         return true;
     }
 
-    /// <summary>
-    /// Deletes a row's unneeded messages. The others stay until the start of the log passes them, and so do all records
-    /// of groups, because an earlier row may still have their messages.
-    /// </summary>
+    /// <summary>Deletes a row's unneeded messages. The others stay until the start of the log passes them.</summary>
     private void ThinInMiddle(in MessageRow row, RetentionRule rule, long next)
     {
         if (_rows.Read(row.First) is not { } messages) return;
-        var needs = messages.ConvertAll(
-            message => message.Topic == ConsumerGroupKeyFormat.Topic ? MessageNeed.Group : rule.NeedOf(message));
+        var needs = rule.NeedsOf(messages, keepsRecords: true);
         var unneeded = needs.Count(need => need == MessageNeed.None);
         if (unneeded == 0) return;
         _gaps.Begin(_first.First);

@@ -5,14 +5,14 @@ using FloodActors.Retention;
 namespace FloodActors.Groups.Ledger;
 
 /// <summary>
-/// What this node knows about the flood's consumer groups, with or without a member of its own: which groups a topic
-/// has, what each has finished, and of which messages it keeps a copy. Retention, job states and the outbox all ask it.
+/// What this node knows about the flood's consumer groups, with or without a member of its own: a topic's groups, each
+/// group's finished messages, and its replicated copies. Retention, job states and the outbox all read this class.
 /// </summary>
 internal sealed class GroupLedger(Flood flood)
 {
     /// <summary>
-    /// How long a lookup of a job uses the cached values. They are then rarely far behind, because even a busy group
-    /// writes only about one checkpoint a second.
+    /// How long a lookup of a job uses the cached values. Even a busy group writes only about one checkpoint a second,
+    /// so the cache is rarely outdated.
     /// </summary>
     private const long MaxAgeMs = 250;
 
@@ -66,7 +66,7 @@ internal sealed class GroupLedger(Flood flood)
         JobTopics.NameIn(topic) is { Length: > 0 } job && !flood.Services.Retention.Protects(topic, job)
             ? EnsureGroupAsync(topic, job) : Task.CompletedTask;
 
-    /// <summary>Creates a group unless it exists. It does not repeat what it had finished before a deletion.</summary>
+    /// <summary>Creates a missing group. A recreated group skips the messages that it had finished.</summary>
     public async Task EnsureGroupAsync(string topic, string group)
     {
         await _creating.WaitAsync().ConfigureAwait(false);

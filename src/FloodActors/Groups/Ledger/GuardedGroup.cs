@@ -4,7 +4,7 @@ namespace FloodActors.Groups.Ledger;
 
 /// <summary>The position from which a store keeps a group's messages.</summary>
 /// <param name="Position">The position.</param>
-/// <param name="IsOfMember">Whether a member on this node maintains it.</param>
+/// <param name="IsOfMember">Whether a member on this node maintains the position.</param>
 internal readonly record struct GroupOffset(long Position, bool IsOfMember);
 
 /// <summary>What the <see cref="ConsumerGroupRetentionGuard"/> knows about one group.</summary>
@@ -14,8 +14,8 @@ internal sealed class GuardedGroup
     private static readonly TimeSpan AbandonedAfter = TimeSpan.FromHours(1);
 
     private readonly (string Topic, string Group) _key;
-    private readonly HashSet<MessageId> _copied = []; // the log need not retain these
-    private long? _offset; // as it was when the last scan began
+    private readonly HashSet<MessageId> _copied = []; // messages with a replicated copy, which need no log entry
+    private long? _offset; // the group's offset when the last scan began
 
     /// <param name="topic">The group's topic.</param>
     /// <param name="group">The group's name.</param>
@@ -46,7 +46,7 @@ internal sealed class GuardedGroup
     /// <summary>Null while a member on this node has only a small and recent backlog.</summary>
     public UnfinishedMessageScanner? Scanner { get; set; }
 
-    /// <summary>Prepares the next scan. It starts again if the offset is not where the last one has left it.</summary>
+    /// <summary>Continues the previous scan, or starts a new one if the offset has left that scan's range.</summary>
     public void ScanFrom(GroupOffset offset)
     {
         var continues = offset.IsOfMember
