@@ -43,8 +43,8 @@ internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTi
 
     /// <summary>
     /// Whether a group needs the message no longer. That is so if the group has reported the message as complete, in a
-    /// log record or in a checkpoint, or if the group is set to start reading after the message's time. A message that
-    /// the group has dead-lettered is not finished.
+    /// log record or in a checkpoint, if its cancellation was requested, or if the group is set to start reading after
+    /// the message's time. A message that the group has dead-lettered is not finished.
     /// </summary>
     public bool IsFinishedIn(AwaitedGroup group) => _finishedIn.Contains(group.Id)
         || group.Progress?.Finished.Contains(id, Logged?.SequenceId ?? id) == true

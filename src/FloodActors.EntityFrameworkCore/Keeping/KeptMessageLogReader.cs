@@ -1,5 +1,6 @@
 using FloodActors.Groups;
 using FloodActors.Groups.Ledger;
+using FloodActors.Groups.Records;
 using FloodActors.Jobs;
 using FloodActors.Storage;
 
@@ -64,7 +65,10 @@ internal sealed class KeptMessageLogReader(Flood flood)
         FloodMessage record, Dictionary<MessageId, KeptMessage> messages, HashSet<string> groupIds)
     {
         if (LoggedRecord.Read(record, groupIds.Contains) is not { } read) return;
-        foreach (var id in read.Finished) messages.GetValueOrDefault(id)?.OnFinished(read.GroupId);
+        // A member may reach a cancelled job much later, or never. Until then, its row would survive a loss of the
+        // stores, and the request would not.
+        foreach (var id in read.Content is CancellationRequested request ? [request.Id] : read.Finished)
+            messages.GetValueOrDefault(id)?.OnFinished(read.GroupId);
     }
 
     /// <summary>

@@ -121,13 +121,17 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
     /// Waits until this flood may run recurring jobs. Floods (clusters of linked nodes) that share an outbox's database
     /// take turns, by means of a lease in that database. The lease's holder saves each job's schedule there, with the
     /// latest occurrence that it has dealt with. The method copies that saved schedule into <paramref name="store"/>,
-    /// unless the schedule there has got at least as far, so that finished occurrences do not run again.
+    /// unless the schedule there has got at least as far, so that finished occurrences do not run again. It also
+    /// restores the saved schedule's override, unless the store has a later one.
     /// </summary>
     private async Task TakeOverAsync(IOutboxFence fence, RecurringJobStore store, CancellationToken cancellation)
     {
         while (!fence.IsWorking) await Task.Delay(FencePollInterval, cancellation).ConfigureAwait(false);
         var saved = await fence.ReadScheduleAsync(name, cancellation).ConfigureAwait(false);
-        var (stored, _, _) = await store.ReadAsync().ConfigureAwait(false);
+        var (stored, _, change) = await store.ReadAsync().ConfigureAwait(false);
+        if (saved?.OverriddenAt is { } since && !(change?.Since >= since))
+            await store.WriteAsync(new JobOverrideDto(since, saved.Registered is null ? null : saved.Definition))
+                .ConfigureAwait(false);
         if (saved is not null && !(stored?.Last >= saved.Last)) await store.WriteAsync(saved).ConfigureAwait(false);
     }
 

@@ -281,6 +281,33 @@ public class LeaseTests : KeptRowTest
     }
 
     [Fact]
+    public async Task Override_and_its_removal_each_survive_the_loss_of_the_store()
+    {
+        var midnight = new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        var clock = new WallClock(midnight.AddHours(-1));
+        var first = await StartWithJobAsync(clock);
+        await SweepAsync(first, kept: 0);
+        await first.Services.GetRequiredService<IFloodRecurringJobs>().TurnOffAsync("nightly");
+        await first.WhenIdleAsync();
+        await first.DisposeAsync();
+
+        clock.Set(midnight.AddHours(-0.5));
+        var second = await StartWithJobAsync(clock);
+        await SweepAsync(second, kept: 0);
+        clock.Set(midnight.AddHours(1));
+        await second.WhenIdleAsync();
+        Assert.Empty(RunsOf(second));
+        await second.Services.GetRequiredService<IFloodRecurringJobs>().RemoveOverrideAsync("nightly");
+        await second.WhenIdleAsync();
+        await second.DisposeAsync();
+
+        var third = await StartWithJobAsync(clock);
+        clock.Set(midnight.AddDays(1));
+        await Eventually.Holds(() => !RunsOf(third).IsEmpty, "the job runs again");
+        Assert.Equal([midnight.AddDays(1)], RunsOf(third));
+    }
+
+    [Fact]
     public async Task Replaced_holder_refuses_an_override_even_if_it_has_the_lease_of_a_second_outbox()
     {
         var clock = new WallClock(DateTimeOffset.UtcNow);

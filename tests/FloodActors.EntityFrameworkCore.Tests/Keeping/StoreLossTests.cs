@@ -34,6 +34,26 @@ public class StoreLossTests : KeptRowTest
     }
 
     [Fact]
+    public async Task Cancelled_job_that_no_member_has_reached_does_not_run_after_the_loss()
+    {
+        var web = await Build(configure: services => services.AddFloodJob<Export>("export"), keepsRows: true)
+            .StartAsync();
+        var cancelled = default(MessageId);
+        await web.SaveAsync(async outbox =>
+        {
+            cancelled = await ((IFloodJobOutbox)outbox).EnqueueAsync(new Export("cancelled"));
+            await ((IFloodJobOutbox)outbox).EnqueueAsync(new Export("wanted"));
+        });
+        await WaitForKeptAsync(2);
+        Assert.Equal(JobCommandOutcome.Requested, (await new FloodJobClient(web.Flood).CancelAsync(cancelled)).Outcome);
+        await web.DisposeAsync();
+
+        var worker = await StartAsync();
+        await WaitForKeptAsync(0);
+        Assert.Equal(["wanted"], WorkerOf(worker).Exports);
+    }
+
+    [Fact]
     public async Task Kept_rows_precede_new_ones_of_their_key_also_beyond_the_watched_window()
     {
         string[] values = [.. Numbers(120).Select(number => $"k{number}")];
