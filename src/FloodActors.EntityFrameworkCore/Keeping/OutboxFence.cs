@@ -122,6 +122,7 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
     private sealed record Cached<T>(T Value, MonotonicAndWallTime ReadAt)
         where T : class
     {
-        public T? FreshAt(MonotonicAndWallTime now) => LeaseClock.LongestElapsedMs(ReadAt, now) < CacheMs ? Value : null;
+        public T? FreshAt(MonotonicAndWallTime now) =>
+            LeaseClock.LongestElapsedMs(ReadAt, now) < CacheMs ? Value : null;
     }
 }
