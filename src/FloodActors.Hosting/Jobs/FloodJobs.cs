@@ -68,6 +68,6 @@ internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFlo
         if (place is not null)
             throw new InvalidOperationException(
                 $"IFloodJobs was called inside {place}, so the job would run even if that transaction rolled back. "
-                + "Use IFloodJobOutbox, which saves the job in the transaction, or enqueue after the commit.");
+                + $"Use IFloodJobOutbox, which saves the job in the transaction, or enqueue after {place} has ended.");
     }
 }

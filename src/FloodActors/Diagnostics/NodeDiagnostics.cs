@@ -152,7 +152,7 @@ internal sealed class NodeDiagnostics(
         // It is normal for a service to keep appending during shutdown, so that case is not a warning.
         log.Log(
             rejection.Reason == RejectReason.Leaving ? LogLevel.InfoLevel : LogLevel.WarningLevel, null,
-            "An append was rejected: {Reason} Further rejections for this reason are counted and not logged",
+            "An append was rejected; further rejections for this reason are counted and not logged: {Reason}",
             rejection.Message);
     }
 
