@@ -13,8 +13,8 @@ internal static class JobAppender
     public static async Task<MessageId> AppendAsync(
         Flood flood, string topic, PreparedAppend append, CancellationToken cancellation)
     {
-        await flood.Services.Ledger.EnsureJobGroupAsync(topic).WaitAsync(cancellation).ConfigureAwait(false);
-        var appended = await flood.AppendAsync(append.Until(Node.JobDurability), cancellation).OrThrow()
+        var appended = await flood.Services.Ledger.AppendJobAsync(
+            topic, () => flood.AppendAsync(append.Until(Node.JobDurability), cancellation).OrThrow(), cancellation)
             .ConfigureAwait(false);
         FloodDurabilityException.ThrowIfNotReached(appended, DurabilityLevel.OnDisk, topic);
         return appended.Id;

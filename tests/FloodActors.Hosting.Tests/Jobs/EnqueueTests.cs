@@ -42,6 +42,19 @@ public sealed partial class EnqueueTests : EnqueueTest
     }
 
     [Fact]
+    public async Task Job_does_not_overtake_the_calls_that_have_waited_for_the_creation_of_its_group()
+    {
+        var host = await StartAsync(services => services.AddFloodJob<SendWelcome>("welcome"));
+        var calls = Enumerable.Range(0, 500).Select(_ => JobsOf(host).EnqueueAsync(Welcome)).ToList();
+        Assert.True(SpinWait.SpinUntil(
+            () => FloodOf(host).Services.Retention.Protects(Topic, "welcome"), Eventually.DefaultTimeout));
+        calls.Add(JobsOf(host).EnqueueAsync(Welcome));
+
+        var ids = await Task.WhenAll(calls);
+        Assert.Equal(ids, await FloodOf(host).ReadAsync(new() { Topic = Topic }).Select(one => one.Id).ToArrayAsync());
+    }
+
+    [Fact]
     public async Task Own_class_selects_the_job_before_the_declared_type()
     {
         var jobs = JobsOf(await StartAsync(

@@ -18,6 +18,7 @@ internal sealed class GroupLedger(Flood flood)
 
     private readonly ConcurrentDictionary<(string? Topic, string Group), bool> _declared = new();
     private readonly SemaphoreSlim _creating = new(1);
+    private readonly SemaphoreSlim _jobTurn = new(1); // passes directly to the longest waiter, so none is overtaken
     private volatile Reading _latest = new(new GroupValues(keyChanges: -1, []), At: long.MinValue / 2);
 
     /// <summary>Lists the group of a job that <c>AddFloodJob</c> registers, even before the group exists.</summary>
@@ -63,8 +64,29 @@ internal sealed class GroupLedger(Flood flood)
     /// it. Does nothing for another topic.
     /// </summary>
     public Task EnsureJobGroupAsync(string topic) =>
-        JobTopics.NameIn(topic) is { Length: > 0 } job && !flood.Services.Retention.Protects(topic, job)
-            ? EnsureGroupAsync(topic, job) : Task.CompletedTask;
+        MissingJobGroupOf(topic) is { } job ? EnsureGroupAsync(topic, job) : Task.CompletedTask;
+
+    /// <summary>Starts the append of a job once its group exists, and in the order of the calls.</summary>
+    public async Task<T> AppendJobAsync<T>(string topic, Func<Task<T>> append, CancellationToken cancellation)
+    {
+        var needsNoTurn = _jobTurn.CurrentCount > 0 && MissingJobGroupOf(topic) is null;
+        var appending = needsNoTurn ? append() : await StartInTurnAsync().ConfigureAwait(false);
+        return await appending.ConfigureAwait(false);
+
+        async Task<Task<T>> StartInTurnAsync()
+        {
+            await _jobTurn.WaitAsync(cancellation).ConfigureAwait(false);
+            try
+            {
+                await EnsureJobGroupAsync(topic).WaitAsync(cancellation).ConfigureAwait(false);
+                return append();
+            }
+            finally
+            {
+                _jobTurn.Release();
+            }
+        }
+    }
 
     /// <summary>Creates a missing group. A recreated group skips the messages that it had finished.</summary>
     public async Task EnsureGroupAsync(string topic, string group)
@@ -82,6 +104,9 @@ internal sealed class GroupLedger(Flood flood)
             _creating.Release();
         }
     }
+
+    private string? MissingJobGroupOf(string topic) =>
+        JobTopics.NameIn(topic) is { Length: > 0 } job && !flood.Services.Retention.Protects(topic, job) ? job : null;
 
     private IEnumerable<(string? Topic, string Group)> GroupsIn(GroupValues values) => values.Progress.Keys
         .Concat(_declared.Keys)
