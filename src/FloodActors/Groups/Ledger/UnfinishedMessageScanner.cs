@@ -37,8 +37,20 @@ internal sealed class UnfinishedMessageScanner(string topic, string group, long 
         {
             cancellation.ThrowIfCancellationRequested();
             var topics = scanners.Where(one => one.Tracker.NeedsMessages).Select(one => one._topic)
-                .Concat([ConsumerGroupKeyFormat.Topic, ConsumerGroupKeyFormat.RelocationTopic])
+                .Append(ConsumerGroupKeyFormat.RelocationTopic)
                 .Select(name => Encoding.UTF8.GetBytes(name)).ToHashSet(Utf8NameComparer.Comparer);
+            // Records matter only after an unfinished message. A new group would otherwise read those of the whole log.
+            var emptyEnd = scanners.Where(one => !one.Tracker.IsEmpty).Select(one => one.Tracker.Next)
+                .Append(logEnd).Min();
+            if (from < emptyEnd)
+            {
+                var next = await log.ReadPageAsync(Math.Clamp(first, from, emptyEnd), emptyEnd, topics)
+                    .ConfigureAwait(false);
+                from = next.Messages.Count > 0 ? next.Messages[0].Position : next.Next;
+                foreach (var scanner in scanners) scanner.Tracker.MoveTo(from);
+                if (next.Messages.Count == 0) continue;
+            }
+            topics.Add(Encoding.UTF8.GetBytes(ConsumerGroupKeyFormat.Topic));
             var before = scanners.Where(one => !one.Tracker.NeedsMessages).Select(one => one.Tracker.CountedEnd)
                 .Append(logEnd).Min();
             var page = await log.ReadPageAsync(Math.Clamp(first, from, before), before, topics).ConfigureAwait(false);

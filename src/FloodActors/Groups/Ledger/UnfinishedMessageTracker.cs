@@ -36,6 +36,9 @@ internal sealed class UnfinishedMessageTracker(long start, int batchSize = 30_00
     /// <summary>False if the caller may leave out the topic's messages up to <see cref="CountedEnd"/>.</summary>
     public bool NeedsMessages => _nextBatch is null || Next >= CountedEnd;
 
+    /// <summary>True if no unfinished message precedes <see cref="Next"/>.</summary>
+    public bool IsEmpty => _batch.Count + _relocated.Count == 0 && _nextBatch is null;
+
     /// <summary>The position of the oldest unfinished message, or <see cref="Next"/> if there is none.</summary>
     public long Oldest => Entries.Select(entry => entry.Position).Append(_nextBatch ?? Next).Min();
 
